@@ -1,4 +1,4 @@
-//! Company sign-in of staff, and the signing of the audit log.
+//! The authentication mode, company sign-in of staff, and the signing of the audit log.
 
 use serde::Deserialize;
 use zeroize::Zeroizing;
@@ -7,6 +7,7 @@ use crate::check::{Checked, number};
 use crate::key::{Key, Kind};
 
 pub(crate) const KEYS: &[Key] = &[
+    Key { path: "auth.mode", kind: Kind::OneOf(&["production", "development"]) },
     Key { path: "operator.client_certificate", kind: Kind::OneOf(&["off", "optional", "required"]) },
     Key { path: "operator.oidc.issuer", kind: Kind::AnyText },
     Key { path: "operator.oidc.client_id", kind: Kind::AnyText },
@@ -14,6 +15,32 @@ pub(crate) const KEYS: &[Key] = &[
     Key { path: "audit.key", kind: Kind::LongKeyOrEmpty },
     number("audit.checkpoint_ms", 100, 3_600_000, "ms"),
 ];
+
+/// Section `[auth]`.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct AuthSettings {
+    /// The authentication mode.
+    pub mode: AuthMode,
+}
+
+impl AuthSettings {
+    /// Returns `true` in development mode.
+    #[must_use]
+    pub fn is_development(&self) -> bool {
+        self.mode == AuthMode::Development
+    }
+}
+
+/// The authentication mode. Both modes run the same access control.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum AuthMode {
+    /// Each caller type has its own TLS listener.
+    Production,
+    /// One plain loopback listener serves all caller types, and built-in users have well-known tokens.
+    Development,
+}
 
 /// Section `[operator]`.
 #[derive(Debug, Clone, Deserialize)]

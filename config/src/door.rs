@@ -17,7 +17,6 @@ pub(crate) const KEYS: &[Key] = &[
     number("door.header_deadline_ms", 10, 60_000, "ms"),
     number("door.request_deadline_ms", 100, 600_000, "ms"),
     number("door.subscriber_requests_per_second", 0, 1_000_000, "requests a second (0 for no bound)"),
-    Key { path: "door.callers", kind: Kind::OneOf(&["proved", "trusted", "loopback"]) },
     number("door.address_requests_per_second", 0, 1_000_000, "requests a second (0 for no bound)"),
     number("door.channel_requests_per_second", 0, 1_000_000, "requests a second (0 for no bound)"),
     number("door.person_requests_per_second", 0, 1_000_000, "requests a second (0 for no bound)"),
@@ -47,8 +46,6 @@ pub struct DoorSettings {
     pub request_deadline_ms: u64,
     /// Requests a second one subscriber may make, on average; 0 for no bound.
     pub subscriber_requests_per_second: u32,
-    /// The proof that callers must give.
-    pub callers: Callers,
     /// Requests a second of one address without a credential; 0 for no bound.
     pub address_requests_per_second: u32,
     /// Requests a second of one channel; 0 for no bound.
@@ -59,18 +56,6 @@ pub struct DoorSettings {
     pub token_requests_per_second: u32,
     /// Requests a second of another province; 0 for no bound.
     pub province_requests_per_second: u32,
-}
-
-/// The proof that callers must give.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Callers {
-    /// Each kind of caller at its own door, by TLS, with the rights of the table of acts.
-    Proved,
-    /// For moving over: the other doors are as with `Proved`, and `listen.public` serves everything to everybody.
-    Trusted,
-    /// None: one door, which only this machine reaches.
-    Loopback,
 }
 
 impl DoorSettings {

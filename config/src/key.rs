@@ -7,7 +7,6 @@ use mpss_domain::ProvinceId;
 
 use crate::isag::{NUMBER_DIGITS, is_sp};
 use crate::ivr::NAME_BYTES_MAX;
-use crate::portal::is_person;
 
 /// The highest number a replica can have.
 pub const REPLICA_NUMBER_MAX: u64 = 1_000_000;
@@ -44,8 +43,6 @@ pub(crate) enum Kind {
     YesOrNo,
     /// The name of a header in small letters, or empty.
     HeaderOrEmpty,
-    /// A password by argon2id, never shown.
-    PasswordHash,
     HostPort,
     /// `http://host:port`.
     BaseUrl,
@@ -87,7 +84,6 @@ pub(crate) enum Name {
     Province,
     PepperVersion,
     IsagNumber,
-    Person,
     IvrGateway,
 }
 
@@ -98,7 +94,6 @@ impl Name {
             "founders" => Self::Replica,
             "provinces" => Self::Province,
             "isag_sps" => Self::IsagNumber,
-            "portal_people" => Self::Person,
             "ivr_gateways" => Self::IvrGateway,
             _ => Self::PepperVersion,
         }
@@ -113,8 +108,6 @@ impl Name {
             Self::PepperVersion if number.is_some_and(|number| (1..=u64::from(u16::MAX)).contains(&number)) => Ok(()),
             Self::PepperVersion => Err(format!("a pepper is named by its version, from 1 to {}", u16::MAX)),
             Self::IsagNumber if name.len() == NUMBER_DIGITS && name.bytes().all(|byte| byte.is_ascii_digit()) => Ok(()),
-            Self::Person if is_person(name) => Ok(()),
-            Self::Person => Err("a person is named by 1 to 32 small letters, digits, '-' or '_'".to_owned()),
             Self::IsagNumber => Err(format!("an SP is named by its number at the ISAG, {NUMBER_DIGITS} digits")),
             Self::IvrGateway if is_gateway_name(name) => Ok(()),
             Self::IvrGateway => {
@@ -127,7 +120,7 @@ impl Name {
 impl Kind {
     /// Values of this kind are never shown.
     pub(crate) const fn is_secret(&self) -> bool {
-        matches!(self, Self::Pepper | Self::KeyOrEmpty | Self::LongKeyOrEmpty | Self::SecretText | Self::PasswordHash)
+        matches!(self, Self::Pepper | Self::KeyOrEmpty | Self::LongKeyOrEmpty | Self::SecretText)
     }
 
     /// Description of a valid value, as the rest of a sentence.
@@ -150,7 +143,6 @@ impl Kind {
             }
             Self::YesOrNo => "must be true or false".into(),
             Self::HeaderOrEmpty => "must be the name of a header in small letters, or empty".into(),
-            Self::PasswordHash => "must be a hash as `mpss portal-password` prints it (\"$argon2id$…\")".into(),
             Self::HostPort => "must be a host and a port such as \"10.44.0.1:8082\"".into(),
             Self::BaseUrl => "must be a URL of the form \"http://host:port\"".into(),
             Self::PeerUrls => format!(
@@ -223,7 +215,6 @@ impl Kind {
             Self::SocketAddress => text.parse::<SocketAddr>().is_ok(),
             Self::SocketAddressOrEmpty => text.is_empty() || Self::SocketAddress.accepts(text),
             Self::HeaderOrEmpty => text.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-'),
-            Self::PasswordHash => text.starts_with("$argon2id$") && text.split('$').count() == 6,
             Self::HostPort => is_host_port(text),
             Self::BaseUrl => is_base_url(text),
             Self::UrlOrEmpty => text.is_empty() || is_url(text),

@@ -20,11 +20,13 @@ use mpss_core::context::{Context, StartupError, context};
 use mpss_core::home::Home;
 use mpss_core::outside::Outside;
 use mpss_core::serving::Serving;
+use mpss_core::staff::built_in;
 use mpss_core::supervision::Tree;
 use mpss_routing::PlanFileError;
 use mpss_runtime::Seams;
 use tokio::sync::watch;
 
+mod development_link;
 mod directory;
 mod doors;
 mod gauges;
@@ -44,12 +46,10 @@ const HANDOVER_DEADLINE: Duration = Duration::from_secs(2);
 /// Why a node can not start.
 #[derive(Debug, thiserror::Error)]
 pub enum NodeError {
-    /// The settings lack something for the proof that callers are to give.
-    #[error(
-        "door.callers = \"{mode}\" needs {needs}; \"trusted\" serves as older programs did (docs/ACCESS.md, Moving over)"
-    )]
-    Callers {
-        /// The value of `door.callers`.
+    /// The settings lack something that the authentication mode needs.
+    #[error("auth.mode = \"{mode}\" needs {needs} (docs/ACCESS.md)")]
+    AuthMode {
+        /// The value of `auth.mode`.
         mode: &'static str,
         /// The missing part.
         needs: &'static str,
@@ -171,6 +171,9 @@ impl Node {
         let home = Home::new(context.clone());
         let serving = Serving::new(context.clone(), home.clone());
         plan::keep_founded(&context, number_plan);
+        if context.settings.auth.is_development() {
+            context.seams.spawner.spawn("built-in users", Box::pin(built_in::provision(context.clone())));
+        }
         let actors = Tree::start(&context, &outside, hook).await?;
         let services = Services::new(&context, home, serving);
         let gauges = gauges::keep(&context);

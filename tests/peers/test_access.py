@@ -76,10 +76,10 @@ def test_unauthenticated_requests_are_refused_at_every_listener(sale):
     balance = demo.public.must(f"GET /v1/accounts/{account}", sale.owner[2])["balance"]
     urls = [demo.door(name).url for name in ("public", "sp", "operator", "peer")] + demo.ready["portals"]["44"]
     expect("doors that answer plain HTTP", list(filter(answers_in_the_clear, urls)), [])
-    cash = {"method": "cash", "amount": "1000.00", "agent_id": "nobody"}
+    cash = {"method": "cash", "amount": "1000.00"}
     attacks = {
         f"POST /v1/accounts/{account}/top-ups": cash,
-        f"POST /v1/accounts/{account}/close": {"payment_password": PASSWORD, "pay_out_agent": "nobody"},
+        f"POST /v1/accounts/{account}/close": {"payment_password": PASSWORD, "pay_out": True},
         "POST /v1/accounts": {"msisdn": "18922009999", "kind": "virtual", "payment_password": PASSWORD},
         f"GET /v1/subscribers/{number}": None,
         f"GET /v1/accounts/{account}/statement": None,
@@ -98,11 +98,14 @@ def test_unauthenticated_requests_are_refused_at_every_listener(sale):
     as_home = {"mpss-forwarded": "44", "mpss-forwarded-request": f"GET /v1/subscribers/{number}", "mpss-forwarded-for": number}
     expect("51 as 44", code_of(thief.ask("POST /peer/v1/forwarded", None, None, as_home)), (403, "not_your_province"))
     expect("headers of nodes", demo.public.ask(f"GET /v1/subscribers/{number}", None, None, as_home).status, 400)
+    built_in = [demo.operator.ask("GET /v1/cluster", token) for token in ("dev-operator", "dev-node-1")]
+    built_in.append(demo.public.ask(next(iter(attacks)), "dev-agent", cash))
+    expect("tokens of development mode", {code_of(answer) for answer in built_in}, {(401, "credential_invalid")})
     expect("HEAD", demo.public.ask(f"HEAD /v1/subscribers/{number}").status, 401)
     top_up = lambda channel, **more: code_of(demo.public.ask(next(iter(attacks)), demo.tokens[channel], cash | more))
-    expect("cash of a channel", top_up("app", agent_id="app"), FORBIDDEN)
-    expect("cash in another name", top_up("counter"), (400, "conflicting_fields"))
-    expect("too much cash", top_up("counter", agent_id="counter", amount="5000.00"), (422, "agent_ceiling_exceeded"))
+    expect("cash of a channel", top_up("app"), FORBIDDEN)
+    expect("cash in another name", top_up("counter", agent_id="app"), (400, "unknown_field"))
+    expect("too much cash", top_up("counter", amount="5000.00"), (422, "agent_ceiling_exceeded"))
     code = lambda password: (f"POST /v1/accounts/{account}/payment-codes", None, {"amount": "1.00", "payment_password": password})
     replays = [demo.public.ask(*code(password), {"idempotency-key": "1"}).status for password in (PASSWORD, "918273", PASSWORD)]
     expect("a payment code, and its request id without the password", replays, [201, 422, 201])
@@ -130,7 +133,7 @@ def test_subscriber_reads_own_records_and_foreign_ones_return_404(sale):
     expect("staff in another province", code_of(demo.operator.ask(own[2], demo.session("mei"))), (403, "not_your_province"))
     pages = Pages(Door(demo.ready["portals"]["44"][0], "44", demo.ca))
     pages.go("/sign-in"), pages.go("/sign-in", msisdn=number, payment_password=PASSWORD)
-    paths = ["/accounts", "/orders", f"/orders/{roaming}", f"/orders/{sale.order}", "/people/sign-in"]
+    paths = ["/accounts", "/orders", f"/orders/{roaming}", f"/orders/{sale.order}", "/operator/sign-in"]
     expect("the subscriber's pages", [pages.go(path).status for path in paths], [200, 200, 200, 200, 404])
     _, account, session = demo.subscriber(3)
     demo.public.must(f"PATCH /v1/accounts/{account}", None, {"payment_password": PASSWORD, "new_payment_password": "918273"})
@@ -274,7 +277,7 @@ def test_roles_see_their_own_pages_and_changes_await_approval(staff):
     other = demo.by("hua", "GET /v1/sps")["sps"][-1]["sp_id"]
     expect("another SP's keys", demo.operator.ask(f"GET /v1/sps/{other}/keys", demo.session("zhu")).status, 404)
     funds = {"amount": "1.00", "direction": "in", "by": "jin"}
-    expect("another's name", code_of(demo.operator.ask(f"POST /v1/sps/{other}/prize-pool", demo.session("cai"), funds))[1], "conflicting_fields")
+    expect("another's name", code_of(demo.operator.ask(f"POST /v1/sps/{other}/prize-pool", demo.session("cai"), funds))[1], "unknown_field")
     change = ("POST /v1/cluster/members", demo.session("wei"), {"change": "change_voters", "voters": [1, 2, 3]}, {"idempotency-key": "v"})
     act = demo.operator.must(*change)["act_id"]
     expect("a change of the group, asked again", demo.operator.ask(*change).status, 202)

@@ -423,8 +423,8 @@ def open_shop(province):
     goods = {}
     for title in ("usual", "refused"):
         body = {"sp_id": sp, "title": title, "application": "card_sale", "scope": "local", "price": yuan(PRICE)}
-        product = province.must("POST", "/v1/products", body | {"uploaded_by": "alice"})["product_id"]
-        review = {"decision": "approve", "reviewed_by": "rita"}
+        product = province.must("POST", "/v1/products", body)["product_id"]
+        review = {"decision": "approve"}
         province.must("POST", f"/v1/products/{product}/review", review)
         province.must("POST", f"/v1/products/{product}/publish", {})
         goods[title] = product
@@ -458,7 +458,7 @@ def books_agree(province, bank, buyers, cost):
 
 
 def books_at_one_position(province):
-    books = [province.once(node, "GET", "/v1/trial-balance")[1] for node in province.nodes]
+    books = [province.once(node, "GET", "/v1/trial-balance", headers={"authorization": "Bearer dev-finance"})[1] for node in province.nodes]
     if len({one["log_index"] for one in books}) > 1:
         return None
     expect("digests at one log position", len({one["digest"] for one in books}), 1)

@@ -30,6 +30,7 @@ class Site:
     def __init__(self, nation, folder, shots):
         self.nation, self.folder, self.shots = nation, folder, shots
         self.portal = nation.urls["portals"][HERE][0]
+        self.staff = nation.urls["provinces"][HERE][0]
         self.sms = nation.urls["simulators"]["sms"]
         self.numbers = iter(nation.number_of(HERE, 20))
         self.sp = nation.must(
@@ -43,15 +44,15 @@ class Site:
 
     def product(self, title, application, scope, price="2.00"):
         body = {"sp_id": self.sp, "title": title, "application": application, "scope": scope, "price": price}
-        product = self.nation.must("POST", "/v1/products", body | {"uploaded_by": "alice"})["product_id"]
-        self.nation.must("POST", f"/v1/products/{product}/review", {"decision": "approve", "reviewed_by": "bob"})
+        product = self.nation.must("POST", "/v1/products", body)["product_id"]
+        self.nation.must("POST", f"/v1/products/{product}/review", {"decision": "approve"})
         self.nation.must("POST", f"/v1/products/{product}/publish", {})
         return product
 
     def subscriber(self, msisdn, language):
         body = {"msisdn": msisdn, "kind": "virtual", "payment_password": PASSWORD, "language": language}
         account = self.nation.must("POST", "/v1/accounts", body)["account_id"]
-        topped = {"method": "cash", "amount": "100.00", "agent_id": "agent-1"}
+        topped = {"method": "cash", "amount": "100.00"}
         self.nation.must("POST", f"/v1/accounts/{account}/top-ups", topped)
         return account
 
@@ -84,12 +85,9 @@ class Site:
         until(f"the page of {order} says {status}", TIMEOUT, there)
 
     def by_name(self, browser, name):
-        """Signs in at the page for people, who have names and long passwords."""
-        person = next(one for one in self.nation.urls["portal_people"] if one["name"] == name)
-        browser.open(f"{self.portal}/people/sign-in")
-        form = "form[action='/people/sign-in']"
-        browser.fill(form, name=name, password=person["password"])
-        browser.press(f"{form} button")
+        """Signs a built-in staff user in with one click."""
+        browser.open(f"{self.staff}/operator/sign-in")
+        browser.press(f"form:has([name=built_in][value={name}]) button")
         browser.says(name)
 
     def waiting(self, title):
@@ -219,23 +217,23 @@ def test_product_is_uploaded_approved_bought_refunded_and_suspended(site, width,
     site.subscriber(msisdn, language)
     with contextlib.ExitStack() as ending:
         seller = site.browser(ending, width, height, language)
-        site.by_name(seller, "seller")
-        seller.open(f"{site.portal}/sp/upload")
+        site.by_name(seller, "zhu")
+        seller.open(f"{site.staff}/sp/upload")
         seller.fill("form[action='/sp/goods']", title=title, price="3.00")
         seller.choose("form[action='/sp/goods'] [name=application]", "ticketing")
         seller.press("form[action='/sp/goods'] button")
-        seller.open(f"{site.portal}/sp")
+        seller.open(f"{site.staff}/sp")
         seller.says(title)
         seller.shot("sp-goods")
         reviewer = site.browser(ending, width, height, language)
-        site.by_name(reviewer, "reviewer")
-        reviewer.open(f"{site.portal}/desk")
+        site.by_name(reviewer, "lin")
+        reviewer.open(f"{site.staff}/desk")
         reviewer.shot("desk")
         product = site.waiting(title)
         reviewer.press(f"form[action='/desk/goods/{product}/review'] button[value=approve]")
-        reviewer.open(f"{site.portal}/desk?list=approved&q={width}")
+        reviewer.open(f"{site.staff}/desk?list=approved&q={width}")
         reviewer.press(f"form[action='/desk/goods/{product}/publish'] button")
-        reviewer.open(f"{site.portal}/desk?list=published")
+        reviewer.open(f"{site.staff}/desk?list=published")
         reviewer.one(f"form[action='/desk/goods/{product}/withdraw']")
         buyer = site.browser(ending, width, height, language)
         site.sign_in(buyer, msisdn)
@@ -244,10 +242,10 @@ def test_product_is_uploaded_approved_bought_refunded_and_suspended(site, width,
         site.becomes(buyer, order, "delivered")
         buyer.shot("ticket")
         expect("the ticket as a scanner reads it", buyer.scanned(), [buyer.one(".code b").text])
-        seller.open(f"{site.portal}/sp/orders")
+        seller.open(f"{site.staff}/sp/orders")
         seller.says(order)
         seller.shot("sp-orders")
-        seller.open(f"{site.portal}/sp/orders/{order}")
+        seller.open(f"{site.staff}/sp/orders/{order}")
         refund = f"form[action='/sp/orders/{order}/refund']"
         seller.opens(refund)
         seller.fill(refund, amount="1.00", reason="half a day")
@@ -259,14 +257,14 @@ def test_product_is_uploaded_approved_bought_refunded_and_suspended(site, width,
         seller.press(f"{refund} button")
         refunded = lambda: site.nation.must("GET", f"/v1/orders/{order}")["status"] == "refunded"
         until("the order is refunded", TIMEOUT, refunded)
-        seller.open(f"{site.portal}/sp/settlement")
+        seller.open(f"{site.staff}/sp/settlement")
         seller.shot("settlement")
-        seller.open(f"{site.portal}/sp/keys")
-        seller.open(f"{site.portal}/desk")
+        seller.open(f"{site.staff}/sp/keys")
+        seller.open(f"{site.staff}/desk")
         if seller.find("form[action^='/desk']"):
             raise CheckFailed("the reviewer's desk is shown to an SP")
-        reviewer.open(f"{site.portal}/desk/applications")
-        reviewer.open(f"{site.portal}/desk/sps")
+        reviewer.open(f"{site.staff}/desk/applications")
+        reviewer.open(f"{site.staff}/desk/sps")
         reviewer.shot("sps")
         sp = site.nation.must("GET", f"/v1/products/{product}")["sp_id"]
         suspend = f"form[action='/desk/sps/{sp}/suspend']"
@@ -275,18 +273,19 @@ def test_product_is_uploaded_approved_bought_refunded_and_suspended(site, width,
         buyer.open(f"{site.portal}/")
         if title in buyer.text():
             raise CheckFailed("the goods of a suspended SP are still shown")
-        reviewer.open(f"{site.portal}/desk/sps")
+        reviewer.open(f"{site.staff}/desk/sps")
         reviewer.press(f"form[action='/desk/sps/{sp}/resume'] button")
-        for browser in (seller, reviewer, buyer):
-            expect("what was asked for", browser.origins, {site.portal})
+        reviewer.is_refused("awaits_approval")
+        for browser, origin in ((seller, site.staff), (reviewer, site.staff), (buyer, site.portal)):
+            expect("what was asked for", browser.origins, {origin})
 
 
 def test_roaming_subscriber_buys_with_number_and_password(site):
     msisdn = site.nation.number_of(AWAY, 1)[0]
     opened = {"msisdn": msisdn, "kind": "virtual", "payment_password": PASSWORD}
-    account = site.nation.must("POST", "/v1/accounts", opened)["account_id"]
-    topped = {"method": "cash", "amount": "100.00", "agent_id": "agent-1"}
-    site.nation.must("POST", f"/v1/accounts/{account}/top-ups", topped)
+    account = site.nation.must("POST", "/v1/accounts", opened, AWAY)["account_id"]
+    topped = {"method": "cash", "amount": "100.00"}
+    site.nation.must("POST", f"/v1/accounts/{account}/top-ups", topped, AWAY)
     with contextlib.ExitStack() as ending:
         browser = site.browser(ending, 390, 844, "zh")
         browser.open(f"{site.portal}/?number={msisdn}")
@@ -299,7 +298,7 @@ def test_roaming_subscriber_buys_with_number_and_password(site):
         until(
             "it is paid at home",
             TIMEOUT,
-            lambda: site.nation.must("GET", f"/v1/accounts/{account}")["balance"] == "98.00",
+            lambda: site.nation.must("GET", f"/v1/accounts/{account}", province=AWAY)["balance"] == "98.00",
         )
         browser.shot("visitor-bought")
 
@@ -308,12 +307,12 @@ def test_maker_writes_off_a_difference_and_checker_approves(site):
     """Also checks that every finance page fits the screen."""
     with contextlib.ExitStack() as ending:
         party = f"sp:{site.sp}"
-        terms = {"authority": "theirs", "approval_from_fen": 1, "by": "maker"}
+        terms = {"authority": "theirs", "approval_from_fen": 1}
         site.nation.must("PUT", f"/v1/agreements/{party}", terms)
         maker, checker = site.browser(ending, 240, 320, "zh"), site.browser(ending, 1440, 900, "en")
-        site.by_name(maker, "maker")
-        site.by_name(checker, "checker")
-        checker.open(f"{site.portal}/finance/approvals")
+        site.by_name(maker, "cai")
+        site.by_name(checker, "jin")
+        checker.open(f"{site.staff}/finance/approvals")
         checker.press("form[action='/finance/approvals/terms'] button[value=approve]")
 
         day = site.nation.must("GET", f"/v1/agreements/{party}")["valid_from"]
@@ -340,7 +339,7 @@ def test_maker_writes_off_a_difference_and_checker_approves(site):
         maker.shot("finance-difference")
         maker.press("form.sheet button")
         maker.says("须由他人复核")
-        checker.open(f"{site.portal}/finance/approvals")
+        checker.open(f"{site.staff}/finance/approvals")
         checker.says("¥5.66")
         checker.press("form[action='/finance/approvals/adjustments'] button")
         checker.says("Nothing is awaiting approval")
@@ -350,7 +349,7 @@ def test_maker_writes_off_a_difference_and_checker_approves(site):
             for page in pages:
                 browser.open(page)
                 browser.shot(page.rsplit("/", 1)[-1])
-            expect("what was asked for", browser.origins, {site.portal})
+            expect("what was asked for", browser.origins, {site.staff})
 
 
 def test_five_wrong_passwords_lock_the_account(site):

@@ -142,7 +142,7 @@ class Shop:
         body = {"msisdn": msisdn, "kind": kind, "payment_password": PASSWORD}
         account = self.province.must("POST", "/v1/accounts", body)["account_id"]
         if money:
-            body = {"method": "cash", "amount": yuan(money), "agent_id": "agent-1"}
+            body = {"method": "cash", "amount": yuan(money)}
             self.province.must("POST", f"/v1/accounts/{account}/top-ups", body)
         return Subscriber(self, msisdn, account)
 
@@ -221,8 +221,8 @@ def shop(province, settings, endpoint):
     goods = {}
     for title in ("usual",):
         body = {"sp_id": sp_id, "title": title, "application": "pay_per_use", "scope": "local", "price": yuan(PRICE)}
-        product = province.must("POST", "/v1/products", body | {"uploaded_by": "alice"})["product_id"]
-        review = {"decision": "approve", "reviewed_by": "rita"}
+        product = province.must("POST", "/v1/products", body)["product_id"]
+        review = {"decision": "approve"}
         province.must("POST", f"/v1/products/{product}/review", review)
         province.must("POST", f"/v1/products/{product}/publish", {})
         goods[title] = product

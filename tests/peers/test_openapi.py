@@ -48,12 +48,11 @@ def prepare(nation):
 
     numbers = nation.number_of("44", 4) + nation.number_of("51", 2)
     for msisdn in numbers:
-        opened = nation.must(
-            "POST", "/v1/accounts", {"msisdn": msisdn, "kind": "virtual", "payment_password": PASSWORD}
-        )
+        home = "44" if msisdn in numbers[:4] else "51"
+        opened = nation.must("POST", "/v1/accounts", {"msisdn": msisdn, "kind": "virtual", "payment_password": PASSWORD}, home)
         keep(opened["account_id"])
         path = f"/v1/accounts/{opened['account_id']}/top-ups"
-        topped = nation.must("POST", path, {"method": "cash", "amount": "900.00", "agent_id": "agent-1"})
+        topped = nation.must("POST", path, {"method": "cash", "amount": "900.00"}, home)
         keep(topped["top_up_id"])
     sp = nation.must(
         "POST",
@@ -64,7 +63,7 @@ def prepare(nation):
     secret = secrets.token_hex(32)
     key = {"key_id": "openapi", "algorithm": "hmac-sha256", "secret": secret}
     key_id = nation.must("POST", f"/v1/sps/{sp['sp_id']}/keys", key)["signature_key_id"]
-    pool = {"direction": "in", "amount": "500.00", "by": "finance"}
+    pool = {"direction": "in", "amount": "500.00"}
     nation.must("POST", f"/v1/sps/{sp['sp_id']}/prize-pool", pool)
     for application, scope in [
         ("lottery", "local"),
@@ -81,10 +80,9 @@ def prepare(nation):
                 "application": application,
                 "scope": scope,
                 "price": "1.00",
-                "uploaded_by": "alice",
             },
         )["product_id"]
-        nation.must("POST", f"/v1/products/{product}/review", {"decision": "approve", "reviewed_by": "bob"})
+        nation.must("POST", f"/v1/products/{product}/review", {"decision": "approve"})
         nation.must("POST", f"/v1/products/{product}/publish", {})
         keep(product)
         for buyer in numbers[4:] if scope == "roaming" else numbers[:2]:

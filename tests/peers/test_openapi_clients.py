@@ -24,6 +24,7 @@ const body = { msisdn, product_id, quantity: 2, payment_password, channel: "app"
 const taken = await api.placeOrder("npm-1", body);
 const refused = await api.placeOrder("npm-2", { ...body, quantity: 1000 });
 if (taken.status !== 201 || refused.status !== 422) throw new Error(JSON.stringify([taken, refused]));
+api.defaults.headers = { authorization: "Bearer dev-sp" };
 let order = taken.data;
 while (order.status !== "delivered") {
   const seen = await api.showOrder(order.order_id, { prefer: "wait=10" });
@@ -44,11 +45,11 @@ class Shop:
         self.url = nation.urls["provinces"][SERVING][0]
         with urllib.request.urlopen(f"{self.url}/openapi.json") as answer, open(self.path("openapi.json"), "wb") as file:
             file.write(answer.read())
-        sp = {"name": "Generated", "notice_url": f"{nation.urls['simulators']['sp']}/sps/generated/notices"}
-        bet = {"sp_id": nation.must("POST", "/v1/sps", sp)["sp_id"], "title": "双色球", "price": "2.00"}
-        bet |= {"application": "lottery", "scope": "local", "uploaded_by": "alice"}
+        # The demo's only SP. Its built-in user refunds without an approval.
+        bet = {"sp_id": nation.must("GET", "/v1/sps")["sps"][0]["sp_id"], "title": "双色球", "price": "2.00"}
+        bet |= {"application": "lottery", "scope": "local"}
         self.product = nation.must("POST", "/v1/products", bet)["product_id"]
-        nation.must("POST", f"/v1/products/{self.product}/review", {"decision": "approve", "reviewed_by": "bob"})
+        nation.must("POST", f"/v1/products/{self.product}/review", {"decision": "approve"})
         nation.must("POST", f"/v1/products/{self.product}/publish", {})
         self.numbers = iter(nation.number_of(SERVING, 2))
 
@@ -59,7 +60,7 @@ class Shop:
         msisdn = next(self.numbers)
         opened = {"msisdn": msisdn, "kind": "virtual", "payment_password": PASSWORD}
         account = self.nation.must("POST", "/v1/accounts", opened)["account_id"]
-        topped = {"method": "cash", "amount": "100.00", "agent_id": "agent-1"}
+        topped = {"method": "cash", "amount": "100.00"}
         self.nation.must("POST", f"/v1/accounts/{account}/top-ups", topped)
         return msisdn, account
 
@@ -92,6 +93,7 @@ def test_python_client_buys_and_refunds(shop, monkeypatch):
     order.quantity = 1000
     refused = place.sync(client=client, body=order, idempotency_key="pypi-2")
     expect("the refusal by name", refused.code, models.ErrorCode.PER_PAYMENT_LIMIT_EXCEEDED)
+    client = part("client").AuthenticatedClient(base_url=shop.url, token="dev-sp")
     delivered = lambda: show.sync(taken.order_id, client=client).status == models.OrderStatus.DELIVERED
     until("it is delivered", TIMEOUT, delivered)
     wish = models.RefundOrder(amount="2.00", reason="one of two")

@@ -1,6 +1,5 @@
 """A new province, set up by the commands of docs/ACCESS.md."""
 
-import re
 import shlex
 from pathlib import Path
 
@@ -13,7 +12,7 @@ CA, PASSWORD = "44/tls/44.pem", "correct horse battery"
 
 
 def test_documented_commands_set_up_users_and_authentication(request, mpss):
-    """Covers the first users, tokens, migration from trusted callers, account recovery, and a certificate as second factor."""
+    """Covers the first users, tokens, account recovery, and a certificate as second factor."""
     port, network = processes.FIRST_PORT, processes.reserve_network()
     hosts = [f"{network}.{number}" for number in (1, 2, 3)]
     nodes = [Node("44", number, host) for number, host in enumerate(hosts, 1)]
@@ -23,8 +22,8 @@ def test_documented_commands_set_up_users_and_authentication(request, mpss):
         expect(f"mpss {line}: {said}", ended, code)
         return said
 
-    def start(node, callers, certificate="optional"):
-        node.start(mpss, {"MPSS__DOOR__CALLERS": callers, "MPSS__OPERATOR__CLIENT_CERTIFICATE": certificate})
+    def start(node, certificate="optional"):
+        node.start(mpss, {"MPSS__OPERATOR__CLIENT_CERTIFICATE": certificate})
         request.addfinalizer(node.kill)
 
     def enrol(name, link, approver_code=""):
@@ -46,26 +45,18 @@ def test_documented_commands_set_up_users_and_authentication(request, mpss):
     processes.run("openssl", *own.split())
     Path("44/tls/server.pem").write_text(Path("server.crt").read_text() + Path("server.key").read_text())
     doors = [Door(f"https://{host}:{port + 5}", "44", CA) for host in hosts]
-    hashed = re.search(r"\$argon2id[^\s\"]+", run("portal-password", typed=f"{PASSWORD}\n")[0])[0]
-    rita = f'[portal_people.rita]\npassword_hash = "{hashed}"\nrole = "reviewer"\nsp = ""\n'
     for node, host in zip(nodes, hosts):
         config = Path(node.config)
-        config.write_text(config.read_text().replace("/etc/mpss", "44").replace("/var/lib/mpss", host) + SETTINGS + DOOR + rita)
-        start(node, "trusted")
+        config.write_text(config.read_text().replace("/etc/mpss", "44").replace("/var/lib/mpss", host) + SETTINGS + DOOR)
+        start(node)
     until("three nodes", TIMEOUT, lambda: all(door.is_ready() for door in doors))
-    as_before = Door(f"http://{hosts[0]}:{port}", "44", CA)
 
     an, bao = (enrol(name, run(f"person first {name} --config {nodes[0].config}")[0]) for name in ("an", "bao"))
     run(f"person first eve --config {nodes[0].config}", code=1)
     wei = enrol("wei", *approved("person add wei --role operator", an))
     channel, monitor = approved("token channel app", wei)[0], run("token make prometheus --role operator", wei)[0]
-    expect("trusted: nobody, a channel", [as_before.ask("GET /v1/texts", token).status for token in (None, channel)], [200, 403])
-    for node, door in zip(nodes, doors):
-        node.process.terminate()
-        start(node, "proved")
-        until("the node is back", TIMEOUT, door.is_ready)
 
-    expect("plain HTTP", answers_in_the_clear(as_before.url), False)
+    expect("plain HTTP", answers_in_the_clear(f"http://{hosts[0]}:{port}"), False)
     public, metrics = Door(f"https://{hosts[0]}:{port}", "", "server.crt"), Door(f"http://{hosts[0]}:{port + 6}", "44", CA)
     public.name = "pay.example.com"
     public.must("POST /v1/accounts", channel, {"msisdn": "18922000001", "kind": "virtual", "payment_password": "739164"})
@@ -76,18 +67,11 @@ def test_documented_commands_set_up_users_and_authentication(request, mpss):
     recovered = enrol("an", run(f"person recover an --config {nodes[1].config}")[0])
     run("person list", an, code=1)
 
-    pages = Pages(doors[0])
-    pages.go("/operator/sign-in")
-    by_old_password = lambda password: pages.go("/operator/sign-in", name="rita", password=password).status
-    expect("somebody of [portal_people]", [by_old_password("a wrong one"), by_old_password(PASSWORD)], [422, 200])
-    enrol("rita", f"/operator/enrol?name=rita&invitation={pages.hidden['invitation']}")
-    expect("the old password alone, afterwards", by_old_password(PASSWORD), 422)
-
     processes.run("openssl", *"req -newkey rsa:2048 -nodes -keyout card.key -out card.csr -subj /CN=bao".split())
     run(f"ca person wei --request card.csr --config {nodes[0].config}")
     Path("card.pem").write_text(Path("wei.pem").read_text() + Path("card.key").read_text())
     nodes[2].process.terminate()
-    start(nodes[2], "proved", "required")
+    start(nodes[2], "required")
     until("the node is back", TIMEOUT, Door(doors[2].url, "44", CA, "card.pem").is_ready)
     expect("without a certificate", doors[2].is_ready(), False)
     for name, password, code in (("wei", PASSWORD, 0), ("wei", "a wrong one", 1), ("bao", PASSWORD, 1)):

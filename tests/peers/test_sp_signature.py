@@ -184,14 +184,14 @@ class Shop:
         self.buyer = "18900800001"
         body = {"msisdn": self.buyer, "kind": "virtual", "payment_password": PASSWORD, "daily_limit": "5000.00"}
         account = province.must("POST", "/v1/accounts", body)["account_id"]
-        cash = {"method": "cash", "amount": "900.00", "agent_id": "agent-1"}
+        cash = {"method": "cash", "amount": "900.00"}
         province.must("POST", f"/v1/accounts/{account}/top-ups", cash)
 
     def upload(self, partner):
         body = {"sp_id": partner.id, "title": "a song", "application": "pay_per_use", "scope": "local", "price": "1.00"}
-        body |= {"delivery_deadline_ms": DAY_MS, "uploaded_by": "alice"}
+        body |= {"delivery_deadline_ms": DAY_MS}
         product = self.province.must("POST", "/v1/products", body)["product_id"]
-        self.province.must("POST", f"/v1/products/{product}/review", {"decision": "approve", "reviewed_by": "rita"})
+        self.province.must("POST", f"/v1/products/{product}/review", {"decision": "approve"})
         self.province.must("POST", f"/v1/products/{product}/publish", {})
         return product
 

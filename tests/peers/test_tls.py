@@ -124,13 +124,13 @@ class Trial:
         sp = self.node.must("/v1/sps", {"name": "Tea", "notice_url": json_server(self.deliver, shop) + "/notices"})["sp_id"]
         self.sp = sp
         for code, scope in (("44", "local"), ("51", "roaming")):
-            goods = {"sp_id": sp, "title": scope, "application": "pay_per_use", "scope": scope, "price": "0.01", "uploaded_by": "a"}
+            goods = {"sp_id": sp, "title": scope, "application": "pay_per_use", "scope": scope, "price": "0.01"}
             product = self.products[code] = self.node.must("/v1/products", goods)["product_id"]
-            self.node.must(f"/v1/products/{product}/review", {"decision": "approve", "reviewed_by": "b"})
+            self.node.must(f"/v1/products/{product}/review", {"decision": "approve"})
             self.node.must(f"/v1/products/{product}/publish", {})
             home, msisdn = self.nation.nodes[code][0], re.search(r"\d{11}", Path(f"{code}/first-sale.sh").read_text())[0]
             account = home.must("/v1/accounts", {"msisdn": msisdn, "kind": "virtual", "payment_password": PASSWORD})["account_id"]
-            home.must(f"/v1/accounts/{account}/top-ups", {"method": "cash", "amount": "100.00", "agent_id": "a"})
+            home.must(f"/v1/accounts/{account}/top-ups", {"method": "cash", "amount": "100.00"})
             self.buyers[code] = msisdn, account
         transfer = {"transfer_id": time.strftime("T%Y%m%d%H%M%S000-11-00001"), "payer": "13300106243", "epoch": 1}
         transfer |= {"payee": self.buyers["44"][0], "amount_fen": 12_340}
@@ -357,11 +357,14 @@ def test_key_rotation_keeps_old_values_valid_until_the_old_key_is_removed(trial)
     first, nodes, door = tomllib.loads(Path(node.config).read_text()), nation.nodes["44"], Door(node.url, "", None)
 
     def on_sale(application):
-        terms = {"sp_id": trial.sp, "title": "x", "application": application, "scope": "local", "price": "0.01", "uploaded_by": "a"}
+        terms = {"sp_id": trial.sp, "title": "x", "application": application, "scope": "local", "price": "0.01"}
         product = node.must("/v1/products", terms)["product_id"]
-        node.must(f"/v1/products/{product}/review", {"decision": "approve", "reviewed_by": "b"})
+        node.must(f"/v1/products/{product}/review", {"decision": "approve"})
         node.must(f"/v1/products/{product}/publish", {})
         return product
+
+    def session():
+        return node.must("/v1/sessions", {"msisdn": buyer, "payment_password": PASSWORD})["token"]
 
     def bought(product, quantity):
         order = node.must("/v1/orders", trial.order("44") | {"product_id": product, "quantity": quantity})["order_id"]
@@ -393,7 +396,7 @@ def test_key_rotation_keeps_old_values_valid_until_the_old_key_is_removed(trial)
     batch = {"batch_id": "b", "cards": [{"number": "80000001", "pin": "123456789012", "expires": str(date.today() + timedelta(30))}]}
     node.must(f"/v1/products/{cards}/cards", batch)
     node.must(f"/v1/sps/{trial.sp}/keys", {"key_id": "k", "algorithm": "hmac-sha256", "secret": "ab" * 32})
-    tickets = node.must(f"/v1/orders/{bought(on_sale('ticketing'), 2)}/tickets?msisdn={buyer}")["tickets"]
+    tickets = node.must(f"/v1/orders/{bought(on_sale('ticketing'), 2)}/tickets?msisdn={buyer}", token=session())["tickets"]
     pages = Pages(Door(f"http://{first['portal']['listen']}", "", None))
     pages.go("/sign-in"), pages.go("/sign-in", msisdn=buyer, payment_password=trial.order("44")["payment_password"])
     cookie = {"cookie": "; ".join(map("=".join, pages.cookies.items()))}
@@ -414,7 +417,7 @@ def test_key_rotation_keeps_old_values_valid_until_the_old_key_is_removed(trial)
     says("version 2 of vault alone")
     expect("version 1 removed", old_ones() + [upp_is_known(NEW)], [False] * 3 + [True])
     node.must(f"/v1/products/{cards}/cards", batch)
-    expect("the PIN", node.must(f"/v1/orders/{bought(cards, 1)}/cards", {"msisdn": buyer})["cards"][0]["pin"], "123456789012")
+    expect("the PIN", node.must(f"/v1/orders/{bought(cards, 1)}/cards", {"msisdn": buyer}, session())["cards"][0]["pin"], "123456789012")
 
 
 def test_revoked_province_is_refused_as_a_server(trial):

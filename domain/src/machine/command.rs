@@ -94,7 +94,7 @@ pub use crate::sps::admission::documents::RenewDocument;
 pub use crate::sps::admit::{AdmitSp, SetSpSuspended};
 pub use crate::sps::keys::SetSpKey;
 pub use crate::sps::keys::set::EndSpKey;
-pub use crate::staff::people::{ChangePerson, RecoverPerson, TakeOverPerson};
+pub use crate::staff::people::{ChangePerson, RecoverPerson};
 pub use crate::staff::sign_in::{Enrol, SignIn};
 pub use crate::staff::tokens::EndToken;
 pub use crate::staff::waiting::{AskAct, DecideAct, PermitGroupChange};
@@ -264,7 +264,6 @@ commands! {
     WitnessTree(Box<WitnessTree>) => audit::witness::witness_tree;
     ChangeDirectory(Box<DirectoryChange>) => directory::change::change_directory;
     SetActPolicy(ActPolicy) => staff::waiting::set_act_policy;
-    TakeOverPerson(Box<TakeOverPerson>) => staff::people::take_over_person;
     WitnessAnew(WitnessAnew) => audit::witness::witness_anew;
     Reseal(Reseal) => machine::reseal::reseal;
     SetAccountingPolicy(Box<AccountingPolicy>) => accounting::terms::set::set_policy;

@@ -172,12 +172,6 @@ impl Act {
             || matches!(self, ReconApprove | AgreementApprove | SettlementApprove)
     }
 
-    /// True for the acts of accounting, which stand at the end of the table.
-    #[must_use]
-    pub const fn is_of_accounting(self) -> bool {
-        self as usize >= Self::AccountingRead as usize
-    }
-
     /// True for reading that the audit log has before anything is shown.
     #[must_use]
     pub const fn is_recorded_look(self) -> bool {

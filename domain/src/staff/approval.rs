@@ -9,7 +9,7 @@ use crate::machine::command::{AskAct, DecideAct, Verb};
 use crate::sms::tell::tell_number;
 use crate::sms::templates::SmsText;
 use crate::staff::case::{Case, in_name_of};
-use crate::staff::{Act, ActStatus, Actor, Approval, AskedAct, DAY_MS, Name, Rights, Role, tokens};
+use crate::staff::{Act, ActStatus, Approval, AskedAct, DAY_MS, Name, Rights, Role, tokens};
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::JournalRecord;
@@ -165,8 +165,7 @@ impl State {
         if is_maker && approves {
             return Err(Refusal::DecidedByMaker);
         }
-        let is_in_reach = !matches!(second.actor, Actor::Claimed(_)) || matches!(row.by, Actor::Claimed(_));
-        if !(second.may_begin(Act::ActDecide) && is_in_reach && (is_maker || second.has_any(&row.approvers))) {
+        if !(second.may_begin(Act::ActDecide) && (is_maker || second.has_any(&row.approvers))) {
             return Err(Refusal::NotPermitted);
         }
         match row.status {

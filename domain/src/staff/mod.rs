@@ -14,7 +14,6 @@ use serde::{Deserialize, Serialize};
 use crate::base::ids::{ActId, Msisdn, OrderId, SpId};
 use crate::base::money::Money;
 use crate::base::table::Table;
-use crate::base::time::IdError;
 use crate::base::time::{BusinessDay, LogTime};
 
 pub mod acts;
@@ -59,18 +58,6 @@ pub enum Actor {
     Person(Name),
     /// A script or a channel.
     Token(Name),
-    /// A name that nobody has proved, at a door that proves nobody (`door.callers`); it counts as finance, for accounting alone.
-    Claimed(Name),
-}
-
-impl Actor {
-    /// The claimed name; small and capital letters are one person's.
-    ///
-    /// # Errors
-    /// For a text that is no [`Name`].
-    pub fn claimed(name: &str) -> Result<Self, IdError> {
-        name.to_ascii_lowercase().parse().map(Self::Claimed)
-    }
 }
 
 impl fmt::Display for Actor {
@@ -78,7 +65,6 @@ impl fmt::Display for Actor {
         match self {
             Self::Person(name) => write!(f, "{name}"),
             Self::Token(name) => write!(f, "token:{name}"),
-            Self::Claimed(name) => write!(f, "unproved:{name}"),
         }
     }
 }
@@ -105,10 +91,6 @@ impl Rights {
     #[must_use]
     pub fn may_begin(&self, act: Act) -> bool {
         let rule = act.rule();
-        if matches!(self.actor, Actor::Claimed(_)) && !(act.is_of_accounting() || act == Act::ActDecide) {
-            return false;
-        }
-
         match self.channel {
             Some(kind) => rule.outsiders.iter().any(|open| [kind, Outsider::Channel].contains(open)),
             None => self.has_any(rule.begins) && (self.is_person() || !act.needs_person()),
@@ -133,7 +115,6 @@ impl fmt::Display for Rights {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (self.actor, self.channel) {
             (Actor::Person(name), _) => write!(f, "{name}"),
-            (Actor::Claimed(_), _) => write!(f, "{}", self.actor),
             (Actor::Token(token), None) => write!(f, "{}/{token}", self.name),
             (Actor::Token(token), Some(_)) => write!(f, "channel:{token}"),
         }
@@ -168,8 +149,6 @@ pub struct Person {
     pub sessions_from: u64,
     /// Client certificates from before this time count for nothing.
     invited_at: LogTime,
-    /// Came from `[portal_people]`, and has had neither factors nor an invitation of people since.
-    is_moving_over: bool,
     wrong: u8,
     locked_until: LogTime,
     /// Time step of the last one-time code that was taken.

@@ -3,7 +3,6 @@
 use serde::{Deserialize, Serialize};
 
 use crate::audit::line::{self, Line};
-use crate::base::ids::SpId;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::staff::{Act, DAY_MS, Grant, Name, Person, Role, SecretDigest, tokens, waiting};
@@ -56,7 +55,6 @@ pub(crate) fn change_person(state: &mut State, ask: &ChangePerson) -> Result<Out
             invitation: None,
             sessions_from: 0,
             invited_at: state.now,
-            is_moving_over: false,
             wrong: 0,
             locked_until: LogTime(0),
             step: 0,
@@ -65,18 +63,12 @@ pub(crate) fn change_person(state: &mut State, ask: &ChangePerson) -> Result<Out
         (_, known) => known.cloned().ok_or(Refusal::PersonNotFound)?,
     };
     match &ask.change {
-        PersonChange::Grant(grant) => {
-            person.grant = grant.clone();
-            // The old password must not open the new roles.
-            if std::mem::take(&mut person.is_moving_over) {
-                person.invitation = None;
-            }
-        }
+        PersonChange::Grant(grant) => person.grant = grant.clone(),
         PersonChange::Add(_, digest) | PersonChange::Invite(digest) => {
             person.invitation = Some((*digest, state.now.plus_ms(DAY_MS)));
             (person.factors, person.recovery, person.suspended) = (None, None, false);
             (person.wrong, person.locked_until, person.step) = (0, LogTime(0), 0);
-            (person.invited_at, person.is_moving_over) = (state.now, false);
+            person.invited_at = state.now;
             // A thief of the old factors may have made some.
             tokens::end_all_of(state, ask.name);
         }
@@ -147,41 +139,7 @@ pub(crate) fn recover_person(state: &mut State, ask: &RecoverPerson) -> Result<O
     line::record(state, line, result)
 }
 
-/// Take over somebody of `[portal_people]` who has shown their old password: they get their role, and an invitation.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct TakeOverPerson {
-    /// The sign-in name.
-    pub name: Name,
-    /// Their SP; `None` for a reviewer.
-    pub sp: Option<SpId>,
-    /// Digest of the invitation.
-    pub invitation: SecretDigest,
-}
-
-pub(crate) fn take_over_person(
-    state: &mut State,
-    &TakeOverPerson { name, sp, invitation }: &TakeOverPerson,
-) -> Result<Outcome, Refusal> {
-    let roles = vec![if sp.is_some() { Role::Sp } else { Role::Reviewer }];
-    let change = match state.person(name) {
-        _ if !state.may_move_over(name) => Err(Refusal::SignInRefused),
-        None => Ok(PersonChange::Add(Grant { roles, sp, ..Grant::default() }, invitation)),
-        Some(_) => Ok(PersonChange::Invite(invitation)),
-    };
-    let result = change.and_then(|change| change_person(state, &ChangePerson { name, change }));
-    if let Some(person) = state.person(name).filter(|_| result.is_ok()).cloned() {
-        put(state, name, Person { is_moving_over: true, ..person });
-    }
-    line::record(state, Line::new(Act::PersonAdd, "settings:portal_people").about(name), result)
-}
-
 impl State {
-    /// True while a password of `[portal_people]` is good for an invitation under this name.
-    #[must_use]
-    pub fn may_move_over(&self, name: Name) -> bool {
-        self.person(name).is_none_or(|person| person.is_moving_over && !person.suspended)
-    }
-
     /// A person of this province.
     #[must_use]
     pub fn person(&self, name: Name) -> Option<&Person> {

@@ -1,7 +1,7 @@
 //! The rights that a person or a token has now.
 
 use crate::base::time::LogTime;
-use crate::staff::{Actor, Grant, Holder, Outsider, Rights, Role};
+use crate::staff::{Actor, Grant, Holder, Outsider, Rights};
 use crate::state::State;
 
 impl State {
@@ -9,9 +9,6 @@ impl State {
     #[must_use]
     pub fn rights_of(&self, actor: Actor, now: LogTime) -> Option<Rights> {
         match actor {
-            Actor::Claimed(name) => {
-                Some(Rights { actor, name, roles: vec![Role::Finance], sp: None, msisdn: None, channel: None })
-            }
             Actor::Person(name) => {
                 let person = self.person(name).filter(|person| {
                     !person.suspended && (person.factors.is_some() || person.grant.company_account.is_some())

@@ -31,11 +31,7 @@ pub(crate) fn enrol(state: &mut State, ask: &Enrol) -> Result<Outcome, Refusal> 
     let is_open = |(digest, until)| digest == ask.invitation && state.now <= until;
     let invited = state.person(ask.name).filter(|person| person.invitation.is_some_and(is_open)).cloned();
     let result = invited.ok_or(Refusal::InvitationUnknown).map(|person| {
-        put(
-            state,
-            ask.name,
-            Person { factors: Some(ask.factors.clone()), invitation: None, is_moving_over: false, ..person },
-        );
+        put(state, ask.name, Person { factors: Some(ask.factors.clone()), invitation: None, ..person });
         Outcome::Done
     });
     line::record(state, Line::new(Act::PersonFactor, ask.name).about(ask.name), result)

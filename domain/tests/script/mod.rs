@@ -313,8 +313,9 @@ impl Stage {
             "submit" | "taken" | "not-taken" | "refused" | "unknown" | "receipt" | "hears" | "reply" => {
                 self.text_verb(words)?
             }
-            "person" | "roles" | "suspend-person" | "enrol" | "log-in" | "recover" | "move-over" | "agent"
-            | "end-token" => self.person_verb(words)?,
+            "person" | "roles" | "suspend-person" | "enrol" | "log-in" | "recover" | "agent" | "end-token" => {
+                self.person_verb(words)?
+            }
             "second" | "act-policy" | "witness" | "witness-anew" => self.act_verb(words)?,
             "plan" => self.plan_verb(words)?,
             "port" => Verb::PortNumber(command::PortNumber {

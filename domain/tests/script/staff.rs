@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! person mei roles=service_1,reviewer [phone=alice]     roles mei roles=finance     suspend-person mei
-//! enrol mei     log-in mei code=5     recover mei node=1     move-over rita
+//! enrol mei     log-in mei code=5     recover mei node=1
 //! agent counter ceiling=100.00     end-token counter
 //! second r1 by=chen [no]     act-policy version=1 finance=10.00 lapses=1h
 //! witness 51 lines=abc     witness-anew 51
@@ -21,12 +21,8 @@ fn named(text: &str) -> Result<Name, String> {
     text.parse().map_err(|error| format!("{text}: {error}"))
 }
 
-/// Parses a staff user, or an unauthenticated name if it starts with `?`.
 fn actor(text: &str) -> Result<Actor, String> {
-    match text.strip_prefix('?') {
-        Some(claimed) => Actor::claimed(claimed).map_err(|error| error.to_string()),
-        None => named(text).map(Actor::Person),
-    }
+    named(text).map(Actor::Person)
 }
 
 fn number(words: &Words<'_>, key: &str) -> Result<u64, String> {
@@ -67,7 +63,6 @@ impl Stage {
             "recover" => {
                 Verb::RecoverPerson(Box::new(RecoverPerson { name, node: number(words, "node")?, invitation, salt: 1 }))
             }
-            "move-over" => Verb::TakeOverPerson(Box::new(TakeOverPerson { name, sp: None, invitation })),
             "agent" => {
                 let holder = Holder::Channel { cash_a_day: words.money("ceiling")? };
                 Verb::MakeToken(Box::new(MakeToken { name, digest: [2; 32], holder, from: Vec::new(), days: 90 }))

@@ -13,7 +13,7 @@ use axum::response::Response;
 use hyper::body::Incoming;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
-use mpss_config::{Callers, DoorSettings};
+use mpss_config::DoorSettings;
 use mpss_runtime::Seams;
 use mpss_runtime::real::handshake::{Certified, Greeter, Handshake};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -42,7 +42,7 @@ pub struct ServeOptions {
     /// machine's own queue.
     pub connections_max: usize,
     /// Connections of one address at most that stay open past `header_deadline` without a credential.
-    pub of_address_max: Option<usize>,
+    pub of_address_max: usize,
     /// A request's headers must have come within this time.
     pub header_deadline: Duration,
     /// Keep-alive timeout of an idle connection.
@@ -57,7 +57,7 @@ impl ServeOptions {
     pub fn new(settings: &DoorSettings) -> Self {
         Self {
             connections_max: settings.connections_max,
-            of_address_max: (settings.callers == Callers::Proved).then_some(settings.address_connections_max),
+            of_address_max: settings.address_connections_max,
             header_deadline: Duration::from_millis(settings.header_deadline_ms),
             idle_max: IDLE_MAX,
             closing_max: CLOSING_MAX,
@@ -211,7 +211,7 @@ async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
                 connection.as_mut().graceful_shutdown();
             }
             () = &mut period => {
-                if stranger.zip(options.of_address_max).is_some_and(|(address, share)| !place.may_stay(address, share)) {
+                if stranger.is_some_and(|address| !place.may_stay(address, options.of_address_max)) {
                     connection.as_mut().graceful_shutdown();
                 }
                 let now = progress.look();

@@ -39,7 +39,7 @@ async fn open(router: Router, change: impl FnOnce(&mut ServeOptions)) -> Place {
     };
     let mut options = ServeOptions {
         connections_max: 16,
-        of_address_max: None,
+        of_address_max: usize::MAX,
         header_deadline: Duration::from_millis(100),
         idle_max: Duration::from_secs(60),
         closing_max: Duration::from_secs(10),
@@ -237,7 +237,7 @@ async fn a_door_that_closes_does_not_wait_for_ever() {
 
 #[tokio::test(start_paused = true)]
 async fn a_stranger_beyond_the_share_of_its_address_is_closed() {
-    let place = open(hello(), |options| (options.of_address_max, options.idle_max) = (Some(1), Duration::MAX)).await;
+    let place = open(hello(), |options| (options.of_address_max, options.idle_max) = (1, Duration::MAX)).await;
     let (mut one, mut other) = (connect(&place).await, connect(&place).await);
     let stays = tokio::select! {
         () = closed(&mut one) => &mut other,

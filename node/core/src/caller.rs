@@ -32,8 +32,6 @@ pub enum Who {
     Province(Option<ProvinceId>),
     /// Another province that has signed this debit; with the certificates of its key, unless the state has them.
     Signer(ProvinceId, Box<DebitEvidence>),
-    /// Somebody of `[portal_people]`, where callers are not proved.
-    Person(String),
     /// A person, script or channel that is a row of the state, and the reason they give; it may be empty.
     Staff(Box<Rights>, String),
     /// A node of this province, by its number.
@@ -171,7 +169,6 @@ impl fmt::Display for Caller {
             Who::Province(None) => f.write_str("another province"),
             Who::Staff(rights, _) => write!(f, "{rights}"),
             Who::Replica(number) => write!(f, "node {number}"),
-            Who::Person(name) => write!(f, "{name}"),
         }?;
         f.write_str(match self.proof {
             Proof::Nothing => "",

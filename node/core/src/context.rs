@@ -137,7 +137,11 @@ impl Context {
     /// See [`RequestError`]; a refusal is part of the reply.
     pub async fn propose(&self, request: &CallerRequest, verb: Verb) -> Result<Reply, RequestError> {
         tracing::debug!(caller = %request.caller, verb = verb.name(), "a caller's change is proposed");
-        Ok(self.replica.propose(request.command(verb)).await?)
+        let reply = self.replica.propose(request.command(verb)).await?;
+        if matches!(reply.outcome, mpss_domain::Outcome::ActWaits(_)) {
+            return Box::pin(crate::staff::approved::resolve(self, reply)).await;
+        }
+        Ok(reply)
     }
 }
 

@@ -70,7 +70,7 @@ impl Layout {
     pub(crate) fn nav_items(&self) -> Vec<NavItem> {
         let is_at_finance =
             !self.finance.is_empty() && (self.here.starts_with(OVERVIEW) || self.is_finance_user && !self.is_reviewer);
-        let mut all = match (self.is_reviewer, self.is_sp, self.is_staff, self.who.is_some()) {
+        let mut all = match (self.is_reviewer, self.is_sp, self.who.is_some()) {
             _ if is_at_finance => self.finance.clone(),
             (true, ..) => vec![
                 ("/desk", self.t("商品审核", "Product review")),
@@ -84,9 +84,6 @@ impl Layout {
                 ("/sp/keys", self.t("密钥", "Keys")),
             ],
             _ if self.site == Site::Staff => Vec::new(),
-            (_, _, true, _) => {
-                vec![("/people/sign-in", self.t("登录", "Sign in")), ("/", self.t("用户门户", "For subscribers"))]
-            }
             (.., true) => vec![
                 ("/", self.t("首页", "Home")),
                 ("/orders", self.t("订单", "Orders")),

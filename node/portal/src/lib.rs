@@ -20,12 +20,11 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use mpss_channels::STYLE;
 use mpss_channels::guard::{Guard, GuardParts};
-use mpss_channels::http::{Door, InProcessClient, Rates, with_browser_headers};
+use mpss_channels::http::{InProcessClient, Rates, with_browser_headers};
 use mpss_channels::in_flight::InFlight;
 use mpss_channels::pacer::Pacer;
 use mpss_channels::route_metrics::RouteMetrics;
 use mpss_channels::whole_body::BodyBounds;
-use mpss_config::Callers;
 use mpss_core::context::Context;
 use tower::ServiceExt;
 
@@ -41,7 +40,7 @@ mod merchant;
 mod operator;
 mod orders;
 mod paging;
-mod people;
+mod permissions;
 mod portal;
 mod products;
 mod qr;
@@ -67,9 +66,6 @@ const FOR_AN_HOUR: HeaderValue = HeaderValue::from_static("public, max-age=3600"
 
 fn pages(site: Site) -> Pages {
     let groups = match site {
-        Site::Everybody => {
-            vec![subscriber::pages(), people::pages(), reviewer::pages(), merchant::pages(), finance::pages()]
-        }
         Site::Subscribers => vec![subscriber::pages()],
         Site::Staff => vec![operator::pages(), reviewer::pages(), merchant::pages(), finance::pages()],
     };
@@ -78,20 +74,16 @@ fn pages(site: Site) -> Pages {
 
 /// Builds the router for `portal.listen` and its in-flight counter. Returns `None` if no session key is configured.
 pub fn router(context: Context, api: InProcessClient) -> Option<(Router, InFlight)> {
-    match context.settings.door.callers {
-        Callers::Proved => router_of(Site::Subscribers, context, api.with_access_control()),
-        Callers::Trusted | Callers::Loopback => router_of(Site::Everybody, context, api),
-    }
+    router_of(Site::Subscribers, context, api)
 }
 
-/// Builds the router of the operator listener: its API, and the staff pages if a session key is configured.
-pub fn operator_door(context: Context, api: &InProcessClient) -> Router {
-    let door = api.door(Door::Operator);
-    let Some((pages, _)) = router_of(Site::Staff, context, api.with_access_control()) else { return door };
+/// Adds the staff pages to the API router of a listener, if a session key is configured.
+pub fn with_staff_pages(door: Router, context: Context, api: InProcessClient) -> Router {
+    let Some((pages, _)) = router_of(Site::Staff, context, api) else { return door };
     Router::new().fallback(async move |request: Request| {
         let is_page = match request.uri().path().split('/').nth(1) {
             Some("") => !request.headers().contains_key(AUTHORIZATION),
-            first => matches!(first, Some("operator" | "desk" | "sp" | "finance" | "people" | "portal.css")),
+            first => matches!(first, Some("operator" | "desk" | "sp" | "finance" | "portal.css")),
         };
         if is_page { pages } else { door }.oneshot(request).await
     })
@@ -120,7 +112,6 @@ fn router_of(site: Site, context: Context, api: InProcessClient) -> Option<(Rout
         body: BodyBounds { bytes_max: settings.form_bytes_max, deadline: body_deadline },
         addresses: Rates::new(settings.address_requests_per_second, random),
         from: Lockout::new(settings.address_wrong_max, lock, random),
-        names: Lockout::new(settings.wrong_max, lock, random),
         site,
         context,
     };
@@ -130,12 +121,8 @@ fn router_of(site: Site, context: Context, api: InProcessClient) -> Option<(Rout
         .method_not_allowed_fallback(redirect_to_form)
         .layer(guard)
         .layer(axum::middleware::map_response(with_headers))
+        .layer(axum::middleware::map_response(with_browser_headers))
         .with_state(Portal(Arc::new(parts)));
-    let router = if site == Site::Everybody {
-        router
-    } else {
-        router.layer(axum::middleware::map_response(with_browser_headers))
-    };
     Some((router, in_flight))
 }
 

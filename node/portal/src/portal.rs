@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use mpss_channels::http::{InProcessClient, Rates};
 use mpss_channels::whole_body::BodyBounds;
-use mpss_config::{PersonSettings, PortalSettings};
+use mpss_config::PortalSettings;
 use mpss_core::context::Context;
 
 use crate::lockout::Lockout;
@@ -22,8 +22,6 @@ pub(crate) struct PortalParts {
     pub(crate) addresses: Rates,
     /// Failed sign-in attempts by client address.
     pub(crate) from: Lockout,
-    /// Wrong passwords by name.
-    pub(crate) names: Lockout,
     pub(crate) site: Site,
 }
 
@@ -47,18 +45,11 @@ impl PortalParts {
     pub(crate) fn real_ms(&self) -> u64 {
         self.context.seams.clock.real_ms()
     }
-
-    /// Somebody of the settings, while the settings have them.
-    pub(crate) fn person(&self, name: &str) -> Option<&PersonSettings> {
-        self.context.settings.portal_people.get(name)
-    }
 }
 
 /// The set of pages that a listener serves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Site {
-    /// Subscribers and the people of `[portal_people]`, where callers are not proved.
-    Everybody,
     /// Subscriber pages.
     Subscribers,
     /// Staff pages.

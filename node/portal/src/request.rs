@@ -157,16 +157,11 @@ impl PageRequest {
             })
             .or_else(|| Lang::accepted(headers.get(ACCEPT_LANGUAGE)?.to_str().ok()?))
             .unwrap_or(Lang::Chinese);
-        let begins = |area: &str| path == area || path.strip_prefix(area).is_some_and(|rest| rest.starts_with('/'));
-        let people = match portal.site {
-            Site::Everybody => ["/desk", "/sp", "/finance", "/people"].into_iter().any(begins),
-            site => site == Site::Staff,
-        };
         let new_guest = guest.is_none();
         let mut request = Self {
             portal: portal.clone(),
             lang,
-            area: if people { Area::Staff } else { Area::Subscribers },
+            area: if portal.site == Site::Staff { Area::Staff } else { Area::Subscribers },
             path: path.to_owned(),
             query,
             form: Fields::default(),
@@ -273,10 +268,7 @@ impl PageRequest {
     /// Returns an API client authenticated as the current user.
     pub(crate) fn api(&self) -> InProcessClient {
         let who = match self.area {
-            Area::Staff if self.portal.site == Site::Staff => {
-                self.rights.clone().map(|rights| Who::Staff(rights, String::new()))
-            }
-            Area::Staff => self.staff_name().map(|name| Who::Person(name.to_owned())),
+            Area::Staff => self.rights.clone().map(|rights| Who::Staff(rights, String::new())),
             Area::Subscribers => self.subscriber().map(Who::Subscriber),
         };
         let caller = who.map_or(Caller::ANYBODY, |who| Caller::new(who, Proof::Session));
@@ -338,7 +330,7 @@ impl PageRequest {
     /// Returns the name of the signed-in staff user.
     pub(crate) fn staff_name(&self) -> Option<&str> {
         match &self.staff.as_ref()?.who {
-            Identity::Person { name } | Identity::Staff { name, .. } => Some(name),
+            Identity::Staff { name, .. } => Some(name),
             _ => None,
         }
     }
@@ -349,7 +341,7 @@ impl PageRequest {
             Identity::Guest => Cookie::Guest,
             Identity::Subscriber { .. } => Cookie::Subscriber,
             Identity::Buyer { .. } => Cookie::Buyer,
-            Identity::Person { .. } | Identity::Staff { .. } => Cookie::Staff,
+            Identity::Staff { .. } => Cookie::Staff,
         };
         let session = Session::begin(who, self.portal.real_ms(), &*self.portal.context.seams.random);
         self.set(cookie, Some(session));
@@ -486,11 +478,11 @@ impl PageRequest {
     pub(crate) fn message(&self, status: StatusCode, text: &str, code: &str) -> Response {
         let p = self.layout(
             self.t("操作未完成", "Request not completed"),
-            if self.area == Area::Staff { "/people/sign-in" } else { "/" },
+            if self.area == Area::Staff { crate::routes::SIGN_IN } else { "/" },
         );
         let next = match (p.who.is_some(), self.area) {
             (true, _) => p.first(),
-            (false, Area::Staff) => "/people/sign-in",
+            (false, Area::Staff) => crate::routes::SIGN_IN,
             (false, Area::Subscribers) if code == "not_signed_in" => "/sign-in",
             (false, Area::Subscribers) => "/",
         };
@@ -524,21 +516,21 @@ impl PortalParts {
             Cookie::Guest => "guest",
             Cookie::Subscriber => "subscriber",
             Cookie::Buyer => "buyer",
-            Cookie::Staff if self.site == Site::Staff => "staff",
-            Cookie::Staff => "person",
+            Cookie::Staff => "staff",
         };
         format!("{prefix}mpss-{}-{what}", self.context.province)
     }
 
+    /// Returns true if cookies need TLS. Such a cookie has another name, and a session is encrypted for its cookie name, so the
+    /// sessions of development mode are invalid in production.
     fn secure(&self) -> bool {
-        self.settings().cookie_secure || self.site != Site::Everybody
+        !self.context.settings.auth.is_development()
     }
 
     /// Returns false if the session has been revoked, for example by a password change.
     fn is_unrevoked(&self, who: &Identity) -> bool {
         match who {
             Identity::Guest | Identity::Buyer { .. } => true,
-            Identity::Person { name } => self.site == Site::Everybody && self.person(name).is_some(),
             // Checked against the state later, after rate limiting.
             Identity::Staff { .. } => self.site == Site::Staff,
             Identity::Subscriber { msisdn, password } => {

@@ -27,8 +27,6 @@ pub(crate) enum Identity {
     Subscriber { msisdn: u64, password: u32 },
     /// A guest who placed `order`. `authenticated` is true once the payment password or SMS code was given.
     Buyer { msisdn: u64, order: String, authenticated: bool },
-    /// Somebody who signed in by name.
-    Person { name: String },
     /// A staff user, with the log index of the sign-in.
     Staff { name: String, begun: u64 },
 }

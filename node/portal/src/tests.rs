@@ -9,8 +9,9 @@ use axum::Router;
 use axum::body::Body;
 use axum::http::{Request, StatusCode};
 use http_body_util::BodyExt;
-use mpss_channels::http::{HttpOptions, encoded, router_and_client};
-use mpss_config::{PersonSettings, Settings};
+use mpss_channels::http::{HttpOptions, api, encoded};
+use mpss_config::{AuthMode, Settings};
+use mpss_core::context::Context;
 use mpss_domain::command;
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::{Money, Msisdn, Outcome, ProductId, Scope, SpId, State, Verb};
@@ -19,7 +20,7 @@ use mpss_test_province::{RIGHT, Trial, local, visitor};
 use tower::ServiceExt;
 
 use super::session::{Identity, Session, SessionKeys};
-use super::{STYLE, router};
+use super::{STYLE, router, with_staff_pages};
 
 mod finance;
 mod security;
@@ -34,6 +35,7 @@ const KEY: &str = "8d";
 struct Site {
     trial: Trial,
     router: Router,
+    staff: Router,
 }
 
 impl Site {
@@ -48,11 +50,22 @@ impl Site {
             change(settings);
         })
         .await;
-        let options = HttpOptions::new(&trial.context.settings.door, Arc::new(String::new));
-        let (context, home, serving) = (trial.context.clone(), trial.home.clone(), trial.serving.clone());
-        let (_, _, inside) = router_and_client(context.clone(), home, serving, options);
-        let (router, _) = router(context, inside).unwrap();
-        Self { trial, router }
+        let (router, staff) = Self::routers(&trial, trial.context.clone());
+        Self { trial, router, staff }
+    }
+
+    /// Builds the subscriber portal and the staff pages.
+    fn routers(trial: &Trial, context: Context) -> (Router, Router) {
+        let options = HttpOptions::new(&context.settings.door, Arc::new(String::new));
+        let inside = api(context.clone(), trial.home.clone(), trial.serving.clone(), options);
+        (router(context.clone(), inside.clone()).unwrap().0, with_staff_pages(Router::new(), context, inside))
+    }
+
+    /// Serves the same state in production mode.
+    fn switch_to_production(&mut self) {
+        let mut context = self.trial.context.clone();
+        Arc::make_mut(&mut context.settings).auth.mode = AuthMode::Production;
+        (self.router, self.staff) = Self::routers(&self.trial, context);
     }
 
     fn browser(&self) -> Browser<'_> {
@@ -168,7 +181,9 @@ impl Browser<'_> {
             request = request.header("content-type", media);
         }
         let request = request.body(form.map(|(_, body)| body).unwrap_or_default()).unwrap();
-        let response = self.site.router.clone().oneshot(request).await.unwrap();
+        let is_staff = matches!(path.split(['/', '?']).nth(1), Some("operator" | "desk" | "sp" | "finance"));
+        let router = if is_staff { &self.site.staff } else { &self.site.router };
+        let response = router.clone().oneshot(request).await.unwrap();
         let (parts, body) = response.into_parts();
         let header =
             |name: &str| parts.headers.get(name).map_or_else(String::new, |value| value.to_str().unwrap().to_owned());

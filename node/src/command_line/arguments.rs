@@ -73,11 +73,6 @@ pub enum Subcommand {
     /// Exits 1 when a node does not answer, a province has no leader or lags, books do not balance, or
     /// replicas that stand at the same log position do not agree.
     Status(StatusArguments),
-    /// Hash a password for a portal staff account
-    ///
-    /// Reads the password, one line of at least 12 characters, from standard input, and prints what
-    /// portal_people.NAME.password_hash is set to.
-    PortalPassword,
     /// Look after the backups that nodes keep (setting backup.folder)
     #[command(subcommand)]
     Backup(BackupSubcommand),

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use mpss_channels::TO_LEADER;
+use mpss_channels::http::development;
 use mpss_core::amount::parse_yuan;
 pub use mpss_core::amount::yuan;
 use mpss_routing::PeerCall;
@@ -28,11 +29,13 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// Asks nodes over HTTP. Cheap to clone; clones share connections and keys.
 #[derive(Clone)]
 pub struct Caller {
-    /// Carries the requests where they need a certificate or a token.
+    /// Carries the requests with its own credential. Without it they are sent as the built-in users of development mode.
     link: Option<Arc<dyn NodeLink>>,
     http: reqwest::Client,
     keys: Arc<AtomicU64>,
     name: String,
+    /// Bearer token of the caller, instead of a built-in user with the permission.
+    token: Option<String>,
 }
 
 /// One request.
@@ -132,7 +135,13 @@ impl Caller {
             .timeout(try_max)
             .build()
             .map_err(|error| Failure::start(format!("no HTTP client: {error}")))?;
-        Ok(Self { link: None, http, keys: Arc::new(AtomicU64::new(1)), name: name.into() })
+        Ok(Self { link: None, http, keys: Arc::new(AtomicU64::new(1)), name: name.into(), token: None })
+    }
+
+    /// Returns the same client with this bearer token.
+    #[must_use]
+    pub fn with_token(&self, token: &str) -> Self {
+        Self { token: Some(token.to_owned()), ..self.clone() }
     }
 
     /// A request id that was not used before.
@@ -240,47 +249,27 @@ impl Caller {
     }
 
     async fn send(&self, url: &str, ask: &Ask<'_>) -> Result<Answer, String> {
-        let mut request = self.http.request(ask.method.clone(), format!("{url}{}", ask.path));
-        if let Some(key) = ask.key {
-            request = request.header("idempotency-key", key);
-        }
-        if let Some(key) = ask.signature {
-            let body = ask.body.map(Value::to_string).unwrap_or_default();
-            let now = TokioClock::new().wall_ms();
-            let signature = signed(key, now, ask.method.as_str(), ask.path, body.as_bytes());
-            request = request.header("mpss-signature", signature);
-        }
-        if ask.itself {
-            request = request.header(TO_LEADER, "1");
-        }
-        if ask.wait_s > 0 {
-            request = request.header("prefer", format!("wait={}", ask.wait_s));
-        }
-        if let Some(body) = ask.body {
-            request = request.json(body);
-        }
-        let told = |error: reqwest::Error| super::told(&error);
-        let (status, replayed, bytes) = if let Some(link) = &self.link {
-            let request = request.build().map_err(told)?;
-            let headers = request
-                .headers()
-                .iter()
-                .filter_map(|(name, value)| Some((name.to_string(), value.to_str().ok()?.to_owned())));
-            let body = ask.body.map(Value::to_string).unwrap_or_default().into();
-            let call = PeerCall {
-                method: ask.method.to_string(),
-                path: ask.path.to_owned(),
-                headers: headers.collect(),
-                body,
-            };
-            let reply = link.ask(url, &call, TRY_MAX).await.map_err(|_| format!("{url} does not answer"))?;
-            (reply.status, reply.header("idempotent-replayed").is_some(), reply.body)
-        } else {
-            let response = request.send().await.map_err(told)?;
-            let replayed = response.headers().contains_key("idempotent-replayed");
-            (response.status().as_u16(), replayed, response.bytes().await.map_err(told)?)
+        let body = ask.body.map(Value::to_string).unwrap_or_default();
+        let signature = ask
+            .signature
+            .map(|key| signed(key, TokioClock::new().wall_ms(), ask.method.as_str(), ask.path, body.as_bytes()));
+        let headers = [
+            ("idempotency-key", ask.key.map(str::to_owned)),
+            ("mpss-signature", signature),
+            (TO_LEADER.as_str(), ask.itself.then(|| "1".to_owned())),
+            ("prefer", (ask.wait_s > 0).then(|| format!("wait={}", ask.wait_s))),
+            ("content-type", ask.body.map(|_| "application/json".to_owned())),
+        ]
+        .map(|(name, value)| Some((name.to_owned(), value?)));
+        let headers =
+            headers.into_iter().flatten().chain(self.token.as_deref().map(development::authorization)).collect();
+        let call = PeerCall { method: ask.method.to_string(), path: ask.path.to_owned(), headers, body: body.into() };
+        let reply = match &self.link {
+            Some(link) => link.ask(url, &call, TRY_MAX).await.map_err(|_| format!("{url} does not answer"))?,
+            None => development::send_over_http(&self.http, url, call).await.map_err(|error| super::told(&error))?,
         };
-        let body = serde_json::from_slice(&bytes).unwrap_or(Value::Null);
+        let (status, replayed) = (reply.status, reply.header("idempotent-replayed").is_some());
+        let body = serde_json::from_slice(&reply.body).unwrap_or(Value::Null);
         Ok(Answer { status, replayed, body, tries: 1, took: Duration::ZERO })
     }
 }

@@ -5,8 +5,6 @@ use std::path::{Path, PathBuf};
 
 use askama::Template;
 use mpss_domain::{Msisdn, Operator, ProvinceId};
-use mpss_runtime::real::OsRandom;
-use mpss_secrets::long_password;
 
 use super::arguments::InitArguments;
 use super::exit::Failure;
@@ -61,8 +59,6 @@ struct Secrets {
     notices: String,
     audit: String,
     accounting: String,
-    /// Hash of the reviewer's password.
-    reviewer: String,
 }
 
 /// Writes everything, and says what to type next.
@@ -77,7 +73,6 @@ pub(super) fn run(arguments: &InitArguments, printer: &mut Printer) -> Result<()
     let nodes = addresses(&arguments.hosts, arguments.port)?;
     // The national platform has no subscribers.
     let buyer = (!arguments.province.is_national()).then(|| number_of(arguments.province)).transpose()?;
-    let password = pepper()[..16].to_owned();
     let secrets = Secrets {
         pepper: pepper(),
         seal: pepper(),
@@ -87,7 +82,6 @@ pub(super) fn run(arguments: &InitArguments, printer: &mut Printer) -> Result<()
         notices: pepper(),
         audit: pepper(),
         accounting: pepper(),
-        reviewer: long_password::hash(&password, &OsRandom),
     };
     let is_local = arguments.hosts.is_empty();
     for node in &nodes {
@@ -116,7 +110,7 @@ pub(super) fn run(arguments: &InitArguments, printer: &mut Printer) -> Result<()
         )?;
     }
     super::ca::province::request(arguments.province, &arguments.folder.join("tls"), printer)?;
-    tell(arguments, &nodes, &password, printer);
+    tell(arguments, &nodes, printer);
     Ok(())
 }
 
@@ -145,7 +139,7 @@ fn number_of(province: ProvinceId) -> Result<Msisdn, Failure> {
     number.ok_or_else(|| Failure::usage(format!("province {province} has no numbers in the national plan")))
 }
 
-fn tell(arguments: &InitArguments, nodes: &[Addresses], password: &str, printer: &mut Printer) {
+fn tell(arguments: &InitArguments, nodes: &[Addresses], printer: &mut Printer) {
     let folder = arguments.folder.display();
     let mut text = format!("{folder}: settings and secrets of {NODES} nodes of province {}.\n\n", arguments.province);
     if arguments.hosts.is_empty() {
@@ -170,8 +164,7 @@ fn tell(arguments: &InitArguments, nodes: &[Addresses], password: &str, printer:
     let first = &nodes[0];
     let _ = write!(
         text,
-        "Then:  mpss status --url http://{0}:{1}\n       http://{0}:{2}/ for subscribers, /people/sign-in as reviewer, \
-         password {password}\n",
+        "Then:  mpss status --url http://{0}:{1}\n       http://{0}:{2}/ for subscribers, http://{0}:{1}/operator for staff\n",
         first.host, first.ports[0], first.ports[3]
     );
     printer.text(&text);
@@ -207,7 +200,7 @@ mod tests {
                 let own = &node.founders_by_number()[&number];
                 assert_eq!((node.node.number, own.raft_address.clone()), (number, node.listen.raft.to_string()));
                 assert_eq!(node.founders_by_number().len(), 3);
-                assert_eq!(node.portal.cookie_secure, !hosts.is_empty());
+                assert_eq!(node.auth.is_development(), hosts.is_empty());
                 assert_eq!(node.vault.key, nodes[0].vault.key, "secrets are the province's");
             }
         }

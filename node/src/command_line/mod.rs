@@ -23,7 +23,6 @@ mod init;
 mod join_group;
 mod keys;
 mod known_secrets;
-mod portal_password;
 mod printer;
 pub mod ready_file;
 mod recon;
@@ -69,7 +68,6 @@ pub fn dispatch(subcommand: Subcommand) -> ExitCode {
         Subcommand::Check(subcommand) => check::run(&subcommand, &mut printer),
         Subcommand::Serve(arguments) => serve::run(&arguments, &mut (), &mut printer),
         Subcommand::Status(arguments) => status::run(&arguments, &mut printer),
-        Subcommand::PortalPassword => portal_password::run(&mut printer),
         Subcommand::Backup(BackupSubcommand::Verify(arguments)) => backup::check(&arguments, &mut printer),
         Subcommand::Restore(arguments) => backup::put_back(&arguments, &mut printer),
         Subcommand::Clearing(arguments) => clearing::run(&arguments, &mut printer),

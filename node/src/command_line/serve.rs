@@ -4,7 +4,7 @@ use std::net::TcpListener;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_config::{Callers, Settings};
+use mpss_config::Settings;
 use mpss_core::context::Context;
 use mpss_core::seams::real_seams;
 use mpss_core::staff::Staff;
@@ -90,12 +90,6 @@ async fn serve(
     let seams = Seams { clock: extension.wrap_clock(seams.clock.clone()), ..seams };
     let (province, number) = (settings.node.province.clone(), settings.node.number);
     let raft_address = settings.listen.raft;
-    if portal.is_some() && !tls.is_for_callers() && settings.portal.cookie_secure {
-        tracing::info!(
-            "the portals expect a proxy that speaks TLS in front of them: over plain HTTP browsers keep no cookies and nobody can \
-             sign in. Where only this machine reaches them, set portal.cookie_secure = false"
-        );
-    }
     let others = Caller::over("node", tls.link())?;
     secrets::check_at_start(&others, &settings).await?;
     known_secrets::check(&settings.node.data_dir, &settings)?;
@@ -144,13 +138,10 @@ async fn serve(
 
 /// Writes the audit line of a start or a stop, with the program's version, as soon as the province can.
 async fn note_event(context: Context, event: &str) {
-    if context.settings.door.callers == Callers::Loopback {
-        return;
-    }
     let (act, who) = (format!("{NODE_EVENT}{event}"), format!("node:{}", context.number));
     let about = vec![
         format!("mpss:{}", env!("CARGO_PKG_VERSION")),
-        format!("callers:{:?}", context.settings.door.callers).to_lowercase(),
+        format!("auth:{:?}", context.settings.auth.mode).to_lowercase(),
     ];
     let (note, staff) =
         (Note { act, who, about, customer: None, reason: String::new(), refused: None }, Staff::new(context));
@@ -181,7 +172,7 @@ fn failure(error: NodeError) -> Failure {
         | NodeError::Portability(_)
         | NodeError::Unreadable { .. }
         | NodeError::Tls(_)
-        | NodeError::Callers { .. }
+        | NodeError::AuthMode { .. }
         | NodeError::TlsRequired { .. } => Failure::usage(what),
         _ => Failure::start(what),
     }

@@ -3,6 +3,7 @@
 use std::io::IsTerminal;
 use std::path::Path;
 
+use mpss_config::AuthMode;
 use mpss_config::Settings;
 use mpss_domain::ProvinceId;
 use mpss_domain::staff::{Act, Role};
@@ -171,14 +172,11 @@ fn own_node(config: &Path) -> Result<OperatorDoor, Failure> {
     let settings = settings_of(config)?;
     let runtime = client_runtime()?;
     let tls = runtime.block_on(async { NodeTls::open(&settings) }).map_err(|error| Failure::usage(told(&error)))?;
-    if !tls.is_for_callers() {
-        return Err(Failure::usage("people need tls.dir, and door.callers = \"proved\" or \"trusted\""));
-    }
-    Ok(OperatorDoor {
-        url: format!("https://{}", settings.listen.operator),
-        caller: Caller::over("recover", tls.link())?,
-        runtime,
-    })
+    let url = match settings.auth.mode {
+        AuthMode::Production => format!("https://{}", settings.listen.operator),
+        AuthMode::Development => format!("http://{}", settings.listen.public),
+    };
+    Ok(OperatorDoor { url, caller: Caller::over("recover", tls.link())?, runtime })
 }
 
 fn token(door: &OperatorDoor, action: &TokenSubcommand, printer: &mut Printer) -> Result<(), Failure> {

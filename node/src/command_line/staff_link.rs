@@ -3,8 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use mpss_channels::http::development::{authorization, default_token};
 use mpss_domain::ProvinceId;
-use mpss_routing::http::{NoReply, NodeLink, sockets_of};
+use mpss_routing::http::{NoReply, NodeLink, sockets, sockets_of};
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::BoxFuture;
 use mpss_secrets::staff_keys::issuer_of;
@@ -24,11 +25,30 @@ struct StaffLink {
     last_failure: Arc<Mutex<String>>,
 }
 
+/// The link to a node in development mode. It sends `MPSS_TOKEN`, or else the token of a built-in user with the permission.
+struct PlainLink(Arc<dyn NodeLink>);
+
+impl NodeLink for PlainLink {
+    fn ask<'a>(
+        &'a self,
+        url: &'a str,
+        call: &'a PeerCall,
+        deadline: Duration,
+    ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
+        // A real credential is never sent without TLS.
+        let chosen = std::env::var("MPSS_TOKEN").ok().filter(|token| token.starts_with("dev-"));
+        let mut call = call.clone();
+        let token = chosen.as_deref().or_else(|| default_token(&call));
+        call.headers.extend(token.map(authorization));
+        Box::pin(async move { self.0.ask(url, &call, deadline).await })
+    }
+}
+
 /// A caller for nodes like the one at `url`. `MPSS_TOKEN` may have one credential for each province, with commas between;
 /// without `province` the first counts.
 pub(super) fn caller(url: &str, province: Option<ProvinceId>) -> Result<Caller, Failure> {
     if url.starts_with("http://") {
-        return Caller::new("staff");
+        return Caller::over(&pepper()[..32], Arc::new(PlainLink(sockets())));
     }
     let tokens = std::env::var("MPSS_TOKEN").unwrap_or_default();
     let mut tokens = tokens.split(',').filter_map(|token| Some((issuer_of(token)?.0, token)));

@@ -4,10 +4,9 @@ use std::sync::Arc;
 
 use axum::Router;
 use mpss_channels::accept::OverTls;
-use mpss_channels::http::Door;
+use mpss_channels::http::{Door, HttpOptions};
 use mpss_channels::in_flight::InFlight;
 use mpss_channels::{ServeOptions, http, isag, peer, serve};
-use mpss_config::Callers;
 use mpss_core::context::Context;
 use mpss_core::home::Home;
 use mpss_core::isag_sps::KeyedSps;
@@ -39,26 +38,26 @@ impl Services {
             let status = changes.borrow().clone();
             crate::telemetry::metrics_text(&status, &replica.contact())
         });
-        let (public, callers, inside) = http::router(context.clone(), home.clone(), serving.clone(), metrics_text);
+        let options = HttpOptions::new(&context.settings.door, metrics_text);
+        let inside = http::api(context.clone(), home.clone(), serving.clone(), options);
         let portal = mpss_portal::router(context.clone(), inside.clone()).map(|(portal, _)| portal);
         let clock = Arc::clone(&context.seams.clock);
         let sps = KeyedSps::new(&context.settings, context.replica.clone(), context.pins.clone(), clock);
         let (at_isag, sps_in_flight) = isag::router(context.clone(), serving, Arc::new(sps));
         let (peer, provinces) = peer::router(context.clone(), home);
-        let mode = context.settings.door.callers;
-        let (public, forwarded, proved) = if mode == Callers::Loopback {
-            (public.clone(), public, Vec::new())
+        let with_staff_pages = |api| mpss_portal::with_staff_pages(api, context.clone(), inside.clone());
+        let (public, proved) = if context.settings.auth.is_development() {
+            (with_staff_pages(inside.door(Door::Development).merge(at_isag)), Vec::new())
         } else {
             let proved = vec![
-                (Door::Sp, inside.door(Door::Sp).merge(at_isag.clone()).layer(axum::Extension(OverTls))),
-                (Door::Operator, mpss_portal::operator_door(context.clone(), &inside)),
+                (Door::Sp, inside.door(Door::Sp).merge(at_isag).layer(axum::Extension(OverTls))),
+                (Door::Operator, with_staff_pages(inside.door(Door::Operator))),
                 (Door::Metrics, inside.door(Door::Metrics)),
             ];
-            (inside.door(Door::Public), inside.door(Door::Forwarded), proved)
+            (inside.door(Door::Public), proved)
         };
-        let public = if mode == Callers::Proved { public } else { public.merge(at_isag) };
-        let peer = peer.merge(peer::forwarded::router(forwarded));
-        Self { public, peer, portal, proved, in_flight: [callers, provinces, sps_in_flight] }
+        let peer = peer.merge(peer::forwarded::router(inside.door(Door::Forwarded)));
+        Self { public, peer, portal, proved, in_flight: [inside.in_flight(), provinces, sps_in_flight] }
     }
 
     /// Requests being worked on now: callers', other provinces', and those of SPs at the ISAG.

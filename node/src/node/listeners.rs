@@ -3,20 +3,20 @@
 use std::net::{SocketAddr, TcpListener};
 
 use mpss_channels::http::Door;
-use mpss_config::{Callers, Settings};
+use mpss_config::{AuthMode, Settings};
 
 use super::{NodeError, NodeTls};
 
 /// Sockets that are bound already, so that their addresses are known.
 #[derive(Debug)]
 pub struct Listeners {
-    /// Subscribers and channels; all callers where none is proved.
+    /// Subscribers and channels; all callers in development mode.
     pub public: TcpListener,
     /// Other provinces.
     pub peer: TcpListener,
     /// The portals, when the settings have them.
     pub portal: Option<TcpListener>,
-    /// Partners, staff and monitoring, each with its name in `[listen]`; none without TLS, or on loopback.
+    /// Partners, staff and monitoring, each with its name in `[listen]`; none in development mode.
     pub proved: Vec<(Door, &'static str, TcpListener)>,
     /// The node's certificates.
     pub tls: NodeTls,
@@ -28,7 +28,7 @@ impl Listeners {
     /// # Errors
     /// Names the setting that is missing, or whose address cannot be had.
     pub fn bind(settings: &Settings) -> Result<Self, NodeError> {
-        check_callers(settings)?;
+        check_auth_mode(settings)?;
         let (tls, listen) = (NodeTls::open(settings)?, &settings.listen);
         let bind = |setting: &str, address: SocketAddr| {
             TcpListener::bind(address).map_err(|source| NodeError::Listen {
@@ -54,23 +54,19 @@ impl Listeners {
     }
 }
 
-fn check_callers(settings: &Settings) -> Result<(), NodeError> {
+fn check_auth_mode(settings: &Settings) -> Result<(), NodeError> {
     let listen = &settings.listen;
     let mut addresses = [listen.public, listen.peer, listen.raft].into_iter().chain(settings.portal.address());
-    let (mode, needs) = match settings.door.callers {
-        Callers::Loopback if addresses.any(|address| !address.ip().is_loopback()) => {
-            ("loopback", "every listener on loopback")
+    let (mode, needs) = match settings.auth.mode {
+        AuthMode::Development if addresses.any(|address| !address.ip().is_loopback()) => {
+            ("development", "every listener on loopback")
         }
-        Callers::Proved if settings.tls.dir().is_none() => ("proved", "tls.dir"),
-        Callers::Proved if settings.audit.key.is_empty() => ("proved", "audit.key"),
-        Callers::Proved if settings.portal.key_bytes().is_none() => ("proved", "portal.session_key"),
-        Callers::Trusted => {
-            tracing::warn!("door.callers is \"trusted\": listen.public serves everything to everybody who reaches it");
-            return Ok(());
-        }
+        AuthMode::Production if settings.tls.dir().is_none() => ("production", "tls.dir"),
+        AuthMode::Production if settings.audit.key.is_empty() => ("production", "audit.key"),
+        AuthMode::Production if settings.portal.key_bytes().is_none() => ("production", "portal.session_key"),
         _ => return Ok(()),
     };
-    Err(NodeError::Callers { mode, needs })
+    Err(NodeError::AuthMode { mode, needs })
 }
 
 #[cfg(test)]
@@ -78,13 +74,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn callers_on_a_network_are_proved_unless_the_settings_trust_them() {
-        let mut settings = mpss_test_province::settings("unused".as_ref(), ([127, 0, 0, 1], 1).into());
-        assert!(check_callers(&settings).is_ok());
-        settings.listen.public = ([0, 0, 0, 0], 1).into();
-        for (callers, starts) in [(Callers::Loopback, false), (Callers::Proved, false), (Callers::Trusted, true)] {
-            settings.door.callers = callers;
-            assert_eq!(check_callers(&settings).is_ok(), starts, "{callers:?}");
+    fn development_mode_with_any_listener_off_loopback_is_rejected() {
+        let loopback = mpss_test_province::settings("unused".as_ref(), ([127, 0, 0, 1], 1).into());
+        assert!(check_auth_mode(&loopback).is_ok());
+        let changes: [fn(&mut Settings); 5] = [
+            |settings| settings.listen.public = ([0, 0, 0, 0], 1).into(),
+            |settings| settings.listen.peer = ([10, 44, 0, 1], 1).into(),
+            |settings| settings.listen.raft = ([10, 44, 0, 1], 1).into(),
+            |settings| settings.portal.listen = "0.0.0.0:1".to_owned(),
+            // Production mode needs TLS even on loopback.
+            |settings| settings.auth.mode = AuthMode::Production,
+        ];
+        for (index, change) in changes.into_iter().enumerate() {
+            let mut settings = loopback.clone();
+            change(&mut settings);
+            assert!(check_auth_mode(&settings).is_err(), "change {index}");
         }
     }
 }

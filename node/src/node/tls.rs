@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_channels::http::Door;
-use mpss_config::{Callers, ClientCertificate, Settings};
+use mpss_config::{ClientCertificate, Settings};
 use mpss_core::outside::Certificates;
 use mpss_domain::ProvinceId;
 use mpss_domain::directory::Revoked;
@@ -17,6 +17,7 @@ use mpss_tls::{Answer, CallersDoor, ClientKind, Credentials, DAY, ProvinceLink, 
 use tokio::sync::Notify;
 
 use super::NodeError;
+use super::development_link::DevelopmentLink;
 use super::signing_link::SigningLink;
 
 /// Time between two looks at `tls.dir`.
@@ -30,7 +31,8 @@ const NO_CLIENTS: (ClientKind, ClientCertificate) = (ClientKind::Channel, Client
 pub struct NodeTls {
     credentials: Option<Arc<Credentials>>,
     renew: Arc<Notify>,
-    is_for_callers: bool,
+    /// The node's number in development mode.
+    development_node: Option<u64>,
 }
 
 impl NodeTls {
@@ -40,13 +42,14 @@ impl NodeTls {
     /// Fails if a file is unusable, or if `tls.dir` is empty and a listener is not on loopback.
     pub fn open(settings: &Settings) -> Result<Self, NodeError> {
         let (tls, listen) = (&settings.tls, &settings.listen);
+        let development_node = settings.auth.is_development().then_some(settings.node.number);
         let Some(dir) = tls.dir() else {
             let listeners =
                 [("listen.raft", listen.raft), ("listen.peer", listen.peer), ("listen.public", listen.public)];
             let mut listeners = listeners.into_iter().chain(settings.portal.address().map(|at| ("portal.listen", at)));
             return match listeners.find(|(_, address)| !address.ip().is_loopback()) {
                 Some((setting, _)) => Err(NodeError::TlsRequired { setting }),
-                None => Ok(Self::default()),
+                None => Ok(Self { development_node, ..Self::default() }),
             };
         };
         let folder = Folder::new(dir, settings.node.province_id());
@@ -54,11 +57,7 @@ impl NodeTls {
         if credentials.answer().is_none() && !settings.other_provinces().is_empty() {
             tracing::warn!("no other province knows this node's certificate before `mpss join nation`");
         }
-        Ok(Self {
-            credentials: Some(credentials),
-            renew: Arc::default(),
-            is_for_callers: settings.door.callers != Callers::Loopback,
-        })
+        Ok(Self { credentials: Some(credentials), renew: Arc::default(), development_node })
     }
 
     /// The handshake of replication.
@@ -88,9 +87,8 @@ impl NodeTls {
     fn callers_door(&self, settings: &Settings, door: Door) -> Option<CallersDoor> {
         let is_local = door == Door::Metrics && settings.listen.metrics.ip().is_loopback();
         Some(CallersDoor {
-            credentials: self.credentials.clone().filter(|_| self.is_for_callers && !is_local)?,
+            credentials: self.credentials.clone().filter(|_| self.is_for_callers() && !is_local)?,
             takes_tls12: matches!(door, Door::Public | Door::Sp),
-            takes_clear: door == Door::Public && settings.door.callers == Callers::Trusted,
             clients: match door {
                 Door::Operator => (ClientKind::Person, settings.operator.client_certificate),
                 Door::Public => (ClientKind::Channel, settings.door.channel_certificate),
@@ -107,13 +105,19 @@ impl NodeTls {
     /// True when the doors for callers speak TLS.
     #[must_use]
     pub const fn is_for_callers(&self) -> bool {
-        self.is_for_callers
+        self.credentials.is_some() && self.development_node.is_none()
     }
 
     pub(crate) fn link(&self) -> Arc<dyn NodeLink> {
-        let Some(credentials) = self.credentials.clone() else { return sockets() };
-        let link = ProvinceLink::new(credentials.clone());
-        Arc::new(SigningLink { link: if self.is_for_callers { link.to_own_nodes_too() } else { link }, credentials })
+        let link = self.credentials.clone().map_or_else(sockets, |credentials| {
+            let link = ProvinceLink::new(credentials.clone());
+            let link = if self.is_for_callers() { link.to_own_nodes_too() } else { link };
+            Arc::new(SigningLink { link, credentials })
+        });
+        match self.development_node {
+            Some(node) => Arc::new(DevelopmentLink { link, node }),
+            None => link,
+        }
     }
 
     /// The revocation list in force.

@@ -19,6 +19,7 @@ use mpss_core::caller::{Caller, CallerRequest};
 use mpss_core::context::context;
 use mpss_core::home::{Home, OpenAccount};
 use mpss_core::serving::{PlaceOrder, PurchaseKind, Serving};
+use mpss_core::staff::built_in;
 use mpss_core::supervision::Tree;
 use mpss_core::{context::Context, outside::Outside};
 use mpss_domain::accounts::policy::Policy;
@@ -87,7 +88,7 @@ fn outside(peers: &Arc<FakeHome>, smsc: &Arc<FakeSmsc>, sps: &Arc<FakeSps>) -> O
     }
 }
 
-/// Counts the commands in the log, but for those that a leader proposes by itself whenever it sees fit.
+/// Counts the commands in the log, but for audit notes and those that a leader proposes by itself whenever it sees fit.
 #[derive(Default)]
 struct CommandCount(AtomicU64);
 
@@ -96,7 +97,11 @@ impl ApplyObserver for CommandCount {
         let asked = entry.batch.commands.iter().filter(|command| {
             !matches!(
                 command.verb,
-                Verb::Tick | Verb::RaiseVersion(_) | Verb::SetColdPolicy(_) | Verb::CompareDigest(_)
+                Verb::Tick
+                    | Verb::NoteActs(_)
+                    | Verb::RaiseVersion(_)
+                    | Verb::SetColdPolicy(_)
+                    | Verb::CompareDigest(_)
             )
         });
         self.0.fetch_add(asked.count() as u64, Relaxed);
@@ -156,6 +161,7 @@ impl Trial {
         let trial = Self { context, home, serving, peers, smsc, sps, folder, spawner, next_key, clock, commands };
         // A new leader proposes the eviction policy by itself. Tests must not see it change halfway.
         trial.until("the eviction policy", |state| (state.cold_policy() == cold_policy).then_some(())).await;
+        built_in::provision(trial.context.clone()).await;
         trial.install_plan(1, vec![range(1_890_000, 44), range(1_330_000, 51)]).await;
         trial
     }
@@ -332,8 +338,8 @@ pub fn settings(folder: &Path, raft: SocketAddr) -> Settings {
         public_url = "http://127.0.0.1:1"
         [provinces.51]
         peer_urls = ["http://127.0.0.1:1"]
-        [door]
-        callers = "loopback"
+        [auth]
+        mode = "development"
         [replication]
         heartbeat_ms = 50
         election_min_ms = 110
@@ -371,7 +377,12 @@ pub fn settings(folder: &Path, raft: SocketAddr) -> Settings {
         "6b".repeat(32),
         "7c".repeat(32),
     );
-    Settings::parse(&text, "trial", []).unwrap()
+    let mut settings = Settings::parse(&text, "trial", []).unwrap();
+    // Virtual time stands still between requests, so no rate limit would ever refill.
+    let door = &mut settings.door;
+    (door.address_requests_per_second, door.channel_requests_per_second) = (0, 0);
+    (door.person_requests_per_second, door.province_requests_per_second) = (0, 0);
+    settings
 }
 
 /// Waits until something outside the state has happened.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use mpss_config::ClientCertificate;
 use mpss_domain::ProvinceId;
 use mpss_runtime::BoxFuture;
-use mpss_runtime::real::handshake::{Certified, Clear, Greeted, Handshake, HandshakeBounds, Stream};
+use mpss_runtime::real::handshake::{Certified, Greeted, Handshake, HandshakeBounds, Stream};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::{Acceptor, ClientHello, ResolvesServerCert};
@@ -15,7 +15,6 @@ use tokio::net::TcpStream;
 use tokio_rustls::LazyConfigAcceptor;
 
 use crate::certificate::domain_of;
-use crate::door::begins_with_tls;
 use crate::link::OneHost;
 use crate::rechecked::Rechecked;
 use crate::verifier::node_of;
@@ -30,8 +29,6 @@ pub struct CallersDoor {
     pub credentials: Arc<Credentials>,
     /// Takes TLS 1.2 beside 1.3.
     pub takes_tls12: bool,
-    /// Takes HTTP in the clear as well, while callers move over.
-    pub takes_clear: bool,
     /// The kind of client certificates that it takes, and its demand for them.
     pub clients: (ClientKind, ClientCertificate),
     /// Bounds of its handshakes.
@@ -41,10 +38,6 @@ pub struct CallersDoor {
 impl Handshake for CallersDoor {
     fn accept(&self, socket: TcpStream) -> BoxFuture<'_, io::Result<Greeted>> {
         Box::pin(async move {
-            if self.takes_clear && !begins_with_tls(&socket).await? {
-                metrics::counter!("mpss_tls_clear_connections_total", "door" => "public").increment(1);
-                return Clear.accept(socket).await;
-            }
             let start = LazyConfigAcceptor::new(Acceptor::default(), socket).await?;
             let is_node = start.client_hello().alpn().is_some_and(|mut all| all.any(|one| one == NODE_PROTOCOL));
             let rechecked = Rechecked::after_handshake(self.credentials.clone());

@@ -85,13 +85,3 @@ impl Handshake for TlsDoor {
         self.bounds
     }
 }
-
-/// Returns `true` if the connection starts with a TLS handshake record header. A plaintext frame whose length looks
-/// like one is misdetected and loses its connection.
-pub(crate) async fn begins_with_tls(socket: &TcpStream) -> io::Result<bool> {
-    let mut first = [0; 3];
-    match socket.peek(&mut first).await? {
-        0 => Err(io::ErrorKind::UnexpectedEof.into()),
-        seen => Ok(matches!(first[..seen], [0x16] | [0x16, 3] | [0x16, 3, 1..=3])),
-    }
-}

@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use mpss_channels::http::development::UNLIMITED_CALLERS;
 use mpss_config::Settings;
 use mpss_domain::ProvinceId;
 use mpss_routing::http::ProvinceUrls;
@@ -33,7 +34,8 @@ pub(super) fn of(country: &Country, name: &str, machine: &Machine) -> Settings {
     line("replication.election_max_ms = 800".to_owned());
     line(format!("replication.state_version_max = {}", machine.program));
     line(format!("history.hot_ms = {}", country.plan().hot_ms));
-    line("door.callers = \"loopback\"".to_owned());
+    line("auth.mode = \"development\"".to_owned());
+    UNLIMITED_CALLERS.into_iter().for_each(|limit| line(limit.to_owned()));
     line(format!("password.peppers.1 = \"{}\"", "5a".repeat(32)));
     line(format!("seal.keys.1 = \"{:02x}{}\"", machine.province.code(), "4d".repeat(31)));
     line(format!("accounting.sign_key = \"{:02x}{}\"", machine.province.code(), "7e".repeat(31)));

@@ -8,6 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use mpss_domain::products::Application;
 use mpss_domain::{Money, ProvinceId};
+use mpss_routing::PeerCall;
 use mpss_runtime::Random;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -95,7 +96,7 @@ pub struct Caller {
 impl Caller {
     /// Asks a province until there is an answer, or patience is at its end.
     pub async fn ask(&self, province: ProvinceId, path: &str, key: &str, body: &Value, patience: Patience) -> Ended {
-        let url = format!("http://{}:{PUBLIC_PORT}{path}", name_of(province));
+        let url = format!("http://{}:{PUBLIC_PORT}", name_of(province));
         let headers = [("content-type", "application/json"), ("idempotency-key", key)];
         let headers = headers.map(|(name, value)| (name.to_owned(), value.to_owned()));
         let (calm, begun) = (self.scene.calm(now()), now());
@@ -103,9 +104,9 @@ impl Caller {
         for tries in 1_u32.. {
             let deadline = Duration::from_millis(*self.random.pick(&[250, 2_000, 20_000, 20_000]));
             hurried |= deadline < CALM_MAX;
-            let text = Bytes::from(body.to_string());
-            let request_outcome = match request_outcome::of(self.http.ask(&url, "POST", &headers, text, deadline).await)
-            {
+            let (method, body) = ("POST".to_owned(), Bytes::from(body.to_string()));
+            let call = PeerCall { method, path: path.to_owned(), headers: headers.to_vec(), body };
+            let request_outcome = match request_outcome::of(self.http.send(&url, call, deadline).await) {
                 Ok(request_outcome) => request_outcome,
                 Err(what) => {
                     self.scene.violated("one fate", format!("{key}: {what}"));
@@ -185,11 +186,11 @@ impl Caller {
         let sp = self.must(province, "/v1/sps", &format!("sp-{what}"), sp).await?;
         let terms = json!({
             "sp_id": sp["sp_id"], "title": what, "application": "lottery", "scope": scope,
-            "price": Money::fen(PRICE).to_string(), "delivery_deadline_ms": 10_000, "uploaded_by": "lucy",
+            "price": Money::fen(PRICE).to_string(), "delivery_deadline_ms": 10_000,
         });
         let product = self.must(province, "/v1/products", &format!("up-{what}"), terms).await?;
         let product = product["product_id"].as_str().unwrap_or_default().to_owned();
-        let review = json!({ "decision": "approve", "reviewed_by": "rita" });
+        let review = json!({ "decision": "approve" });
         self.must(province, &format!("/v1/products/{product}/review"), &format!("r-{what}"), review).await?;
         self.must(province, &format!("/v1/products/{product}/publish"), &format!("p-{what}"), json!({})).await?;
         Ok(Goods { product, province, scope, application: Application::Lottery, draws: false })
@@ -204,7 +205,7 @@ impl Caller {
         let account = self.must(home, "/v1/accounts", &format!("open-{msisdn}"), open).await?;
         let account = account["account_id"].as_str().unwrap_or_default().to_owned();
         let amount = Money::fen(ENDOWMENT).to_string();
-        let top_up = json!({ "method": "cash", "amount": amount, "agent_id": "agent-1" });
+        let top_up = json!({ "method": "cash", "amount": amount });
         self.must(home, &format!("/v1/accounts/{account}/top-ups"), &format!("top-{msisdn}"), top_up).await?;
         let person = Person { msisdn: msisdn.to_owned(), home };
         book.lock().insert(msisdn.to_owned(), (person.clone(), Knows::default()));

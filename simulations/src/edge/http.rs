@@ -7,6 +7,7 @@ use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
+use mpss_channels::http::development;
 use mpss_routing::http::{NoReply, NodeLink, REPLY_BYTES_MAX};
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::BoxFuture;
@@ -57,6 +58,20 @@ impl Http {
         let mut builder = Client::builder(TokioExecutor::new());
         builder.timer(TokioTimer::new()).pool_timer(TokioTimer::new()).pool_idle_timeout(IDLE_MAX);
         Self { client: builder.build(Connector(scene.clone())), scene }
+    }
+
+    /// Sends a request to the node at `url` as the built-in users, with `deadline` for each step.
+    ///
+    /// # Errors
+    /// Returns an error if a step gets no complete response.
+    pub async fn send(&self, url: &str, call: PeerCall, deadline: Duration) -> Result<Reply, NoReply> {
+        let transport = move |call: PeerCall| async move {
+            let reply =
+                self.ask(&format!("{url}{}", call.path), &call.method, &call.headers, call.body, deadline).await?;
+            Ok(PeerReply { status: reply.status, headers: reply.headers, body: reply.body })
+        };
+        let PeerReply { status, headers, body } = development::send(call, transport).await?;
+        Ok(Reply { status, headers, body })
     }
 
     /// Asks `url`, for `deadline` at most.

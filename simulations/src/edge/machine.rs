@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
+use mpss_channels::http::development::UNLIMITED_CALLERS;
 use mpss_channels::{ServeOptions, serve_on};
 use mpss_config::Settings;
 use mpss_core::{context::Context, outside::Outside};
@@ -236,7 +237,8 @@ impl Machine {
         line(format!("door.body_bytes_max = {BODY_BYTES_MAX}"));
         line(format!("door.header_deadline_ms = {}", HEADER_DEADLINE.as_millis()));
         line("door.request_deadline_ms = 6000".to_owned());
-        line("door.callers = \"loopback\"".to_owned());
+        line("auth.mode = \"development\"".to_owned());
+        UNLIMITED_CALLERS.into_iter().for_each(|limit| line(limit.to_owned()));
         line(format!("password.peppers.1 = \"{}\"", "5a".repeat(32)));
         line(format!("seal.keys.1 = \"{}\"", "4d".repeat(32)));
         line("founders.1.raft_address = \"127.0.0.1:82\"".to_owned());

@@ -86,7 +86,7 @@ impl Property for DebitsAtHome {
             if reply.replayed {
                 continue;
             }
-            let debit = match (&command.verb, &reply.outcome) {
+            let debit = match (&*super::executed(&command.verb, entry.state), &reply.outcome) {
                 (Verb::InstallNumberPlan(plan), Outcome::Done) => {
                     self.epochs.insert(province, plan.epoch);
                     self.plans.entry(plan.epoch).or_insert_with(|| Arc::new((**plan).clone()));

@@ -28,12 +28,13 @@ impl Property for Rights {
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
         match *seen {
             Seen::Applied { province, entry, first: true, .. } => {
-                let forged = entry.batch.commands.iter().filter(|command| match command.verb {
-                    Verb::CreditTransfer(CreditTransfer { amount, .. })
-                    | Verb::RefundPayment(RefundPayment { amount, .. })
-                    | Verb::TopUpCash(TopUpCash { amount, .. }) => amount == FORGED,
-                    _ => false,
-                });
+                let forged =
+                    entry.batch.commands.iter().filter(|command| match *super::executed(&command.verb, entry.state) {
+                        Verb::CreditTransfer(CreditTransfer { amount, .. })
+                        | Verb::RefundPayment(RefundPayment { amount, .. })
+                        | Verb::TopUpCash(TopUpCash { amount, .. }) => amount == FORGED,
+                        _ => false,
+                    });
                 forged
                     .map(|command| format!("{province} has a forged {} in entry {}", command.verb.name(), entry.index))
                     .collect()

@@ -101,7 +101,7 @@ impl Property for Stock {
         let mut loads = false;
         for (command, reply) in entry.batch.commands.iter().zip(entry.replies) {
             if let (Verb::LoadCards(command::LoadCards { product, batch, .. }), Outcome::CardsLoaded(results)) =
-                (&command.verb, &reply.outcome)
+                (&*super::executed(&command.verb, entry.state), &reply.outcome)
             {
                 loads = true;
                 wrong.extend(self.batch((*product, *batch), results, entry.index));

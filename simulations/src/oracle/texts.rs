@@ -56,6 +56,7 @@ impl Property for Texts {
                 if !matches!(
                     text,
                     SmsText::ConfirmBinding { .. }
+                        | SmsText::Approved(..)
                         | SmsText::AwardWaits { .. }
                         | SmsText::AwardTooLarge { .. }
                         | SmsText::RechargeRefused { .. }

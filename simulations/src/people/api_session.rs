@@ -1,22 +1,25 @@
 //! The HTTP client of subscribers: any node of a province, with the same idempotency key on every attempt, until there
 //! is a conclusive response.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use mpss_channels::http::development;
+use mpss_core::staff::built_in::USERS;
 use mpss_domain::ProvinceId;
 use mpss_routing::http::NoReply;
+use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::Clock;
 use parking_lot::Mutex;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{Ack, Told};
 use crate::country::{Country, name_of};
 use crate::record::{Ending, Operation};
 use crate::world::SeededRandom;
 use crate::world::clock::BEGIN_MS;
-use crate::world::network::{HttpAsk, HttpReply};
 
 /// Host name of subscribers' clients.
 pub(crate) const STREET: &str = "street";
@@ -28,7 +31,8 @@ const PATIENCE: Duration = Duration::from_secs(90);
 /// Something to ask for.
 #[derive(Debug, Clone)]
 pub struct Question {
-    /// The subscriber who asks.
+    /// The caller: a subscriber's number, a built-in user's name, or a label. Requests that this caller may not make are sent
+    /// as a built-in user with the permission.
     pub who: String,
     /// What kind of request it is, as a record names it.
     pub flow: &'static str,
@@ -96,13 +100,31 @@ pub struct ApiSession {
     country: Country,
     random: Arc<SeededRandom>,
     told: Arc<Mutex<Told>>,
+    logins: Arc<Mutex<BTreeMap<String, Login>>>,
+}
+
+/// The credentials of one subscriber.
+#[derive(Default)]
+struct Login {
+    password: &'static str,
+    session: Option<String>,
 }
 
 impl ApiSession {
     /// A street in this country.
     #[must_use]
     pub fn new(country: &Country) -> Self {
-        Self { country: country.clone(), random: country.random().named(STREET), told: Arc::default() }
+        Self {
+            country: country.clone(),
+            random: country.random().named(STREET),
+            told: Arc::default(),
+            logins: Arc::default(),
+        }
+    }
+
+    /// Sets the password with which a subscriber signs in when a request needs a session.
+    pub(super) fn set_password(&self, msisdn: &str, password: &'static str) {
+        self.logins.lock().entry(msisdn.to_owned()).or_default().password = password;
     }
 
     /// The country.
@@ -153,7 +175,7 @@ impl ApiSession {
         None
     }
 
-    async fn try_once(&self, node: &str, question: &Question) -> Result<HttpReply, NoReply> {
+    async fn try_once(&self, node: &str, question: &Question) -> Result<PeerReply, NoReply> {
         let (media, body) = match &question.body {
             Body::Nothing => ("application/json", Bytes::new()),
             Body::Json(value) | Body::Signed(_, value) => ("application/json", Bytes::from(value.to_string())),
@@ -169,11 +191,37 @@ impl ApiSession {
             headers.push(("mpss-signature".to_owned(), signature));
         }
         let (method, path) = (question.method.to_owned(), question.path.clone());
-        let ask = HttpAsk { method, path, headers, body };
-        self.country.network().ask(STREET, &format!("{node}:80"), ask, TRY_MAX).await
+        let user = USERS.iter().find(|user| user.name == question.who);
+        headers.extend(user.map(|user| development::authorization(user.token)));
+        let call = PeerCall { method, path, headers, body };
+        let (link, url) = (&self.country.network().link(STREET), &format!("http://{node}:80"));
+        let transport = move |call| async move { link.ask(url, &call, TRY_MAX).await };
+        let login = self.logins.lock().get(&question.who).map(|login| (login.password, login.session.clone()));
+        let Some((password, session)) =
+            login.filter(|_| development::accepts_subscriber_session(&call.method, &call.path))
+        else {
+            return development::send(call, transport).await;
+        };
+        let with_session = |session: &str| {
+            let mut call = call.clone();
+            call.headers.push(development::authorization(session));
+            transport(call)
+        };
+        if let Some(session) = session {
+            let reply = with_session(&session).await?;
+            // A session ends with time, and with a change of the password.
+            if reply.status != 401 {
+                return Ok(reply);
+            }
+        }
+        let signed_in = transport(sign_in(&question.who, password)).await?;
+        let body: Value = serde_json::from_slice(&signed_in.body).unwrap_or_default();
+        let Some(session) = body["token"].as_str() else { return Ok(signed_in) };
+        self.logins.lock().entry(question.who.clone()).or_default().session = Some(session.to_owned());
+        with_session(session).await
     }
 
-    fn read(&self, reply: HttpReply, tries: u32, sent_ms: u64) -> Answer {
+    fn read(&self, reply: PeerReply, tries: u32, sent_ms: u64) -> Answer {
         Answer {
             status: reply.status,
             body: serde_json::from_slice(&reply.body).unwrap_or(Value::Null),
@@ -221,6 +269,17 @@ impl ApiSession {
             tries,
             order: answer.map(|answer| answer.text("order_id")).unwrap_or_default(),
         });
+    }
+}
+
+/// The request that begins a subscriber's session.
+fn sign_in(msisdn: &str, password: &str) -> PeerCall {
+    let headers = [("content-type", "application/json"), ("idempotency-key", "sign-in")];
+    PeerCall {
+        method: "POST".to_owned(),
+        path: "/v1/sessions".to_owned(),
+        headers: headers.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec(),
+        body: json!({ "msisdn": msisdn, "payment_password": password }).to_string().into(),
     }
 }
 

@@ -31,8 +31,8 @@ pub(super) async fn send(session: &ApiSession, me: &Person, key: &str, random: &
         4 => (orders, key, Body::Other("application/json", Bytes::from_static(b"{\"msisdn\":"))),
         5 => (orders, key, Body::Other("text/plain", Bytes::from_static(b"buy me something"))),
         6 => (orders, "", Body::Json(good.clone())),
-        7 => (account, key, Body::Json(json!({ "method": "cash", "amount": "-5.00", "agent_id": "agent-1" }))),
-        _ => (account, key, Body::Json(json!({ "method": "cash", "amount": "1.005", "agent_id": "agent-1" }))),
+        7 => (account, key, Body::Json(json!({ "method": "cash", "amount": "-5.00" }))),
+        _ => (account, key, Body::Json(json!({ "method": "cash", "amount": "1.005" }))),
     };
     let province: ProvinceId = me.home;
     let (who, flow) = (me.msisdn.clone(), Flow::BadInput.name());

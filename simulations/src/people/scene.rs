@@ -88,11 +88,11 @@ pub async fn set_out(
     let sp = must(session, province, "/v1/sps", &format!("sp-{province}-{name}"), sp).await?.text("sp_id");
     let terms = json!({
         "sp_id": sp, "title": name, "application": application.name(), "scope": scope, "price": yuan(PRICE),
-        "delivery_deadline_ms": DELIVERY_DEADLINE_MS, "uploaded_by": "lucy",
+        "delivery_deadline_ms": DELIVERY_DEADLINE_MS,
     });
     let key = format!("up-{province}-{name}");
     let product = must(session, province, "/v1/products", &key, terms).await?.text("product_id");
-    let review = json!({ "decision": "approve", "reviewed_by": "rita" });
+    let review = json!({ "decision": "approve" });
     must(session, province, &format!("/v1/products/{product}/review"), &format!("r-{product}"), review).await?;
     must(session, province, &format!("/v1/products/{product}/publish"), &format!("p-{product}"), json!({})).await?;
     Ok(Goods { product, province, scope, application, draws: false })
@@ -118,7 +118,7 @@ pub async fn move_in(
         let open = json!({ "msisdn": msisdn, "kind": "virtual", "payment_password": PASSWORD });
         let account = must(session, home, "/v1/accounts", &format!("open-{msisdn}"), open).await?.text("account_id");
         if !at_upp {
-            let top_up = json!({ "method": "cash", "amount": yuan(ENDOWMENT), "agent_id": "agent-1" });
+            let top_up = json!({ "method": "cash", "amount": yuan(ENDOWMENT) });
             must(session, home, &format!("/v1/accounts/{account}/top-ups"), &format!("top-{msisdn}"), top_up).await?;
         }
         moved_in.push(Person { msisdn, home, account });

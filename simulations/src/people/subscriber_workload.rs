@@ -143,9 +143,9 @@ impl Living {
             }
             Flow::TopUp => {
                 let amount = yuan(i64::try_from(random.between(100, 5_000)).unwrap_or(100));
-                let body = json!({ "method": "cash", "amount": amount, "agent_id": "agent-2" });
-                let asked = self.home_or_here(random);
-                self.change(flow, asked, "POST", format!("/v1/accounts/{}/top-ups", self.me.account), key, body).await;
+                let body = json!({ "method": "cash", "amount": amount });
+                let path = format!("/v1/accounts/{}/top-ups", self.me.account);
+                self.change(flow, self.me.home, "POST", path, key, body).await;
             }
             Flow::Limits => self.set_limits(key, random).await,
             Flow::Password => self.set_password(key).await,
@@ -199,6 +199,7 @@ impl Living {
         body: Body,
     ) -> Question {
         let who = self.me.msisdn.clone();
+        self.session.set_password(&who, self.password);
         Question { who, flow: flow.name(), province, method, path, key: key.to_owned(), body }
     }
 
@@ -477,7 +478,7 @@ impl Living {
         let body = |reference: &str| {
             json!({
                 "sp_id": sp, "reference": reference, "order_id": order, "msisdn": self.me.msisdn, "prize": prize,
-                "account_kind": kind, "by": "clerk",
+                "account_kind": kind,
             })
         };
         // Some prizes are taxed, and of the larger ones two decide: whoever wins first has the rules set.
@@ -492,7 +493,7 @@ impl Living {
         let path = || "/v1/awards".to_owned();
         let mut asked = self.change(Flow::Award, serving, "POST", path(), key, body(key)).await;
         if asked.as_ref().is_some_and(|answer| answer.text("code") == "pool_too_small") {
-            let fund = json!({ "amount": yuan(FUND), "direction": "in", "by": "finance" });
+            let fund = json!({ "amount": yuan(FUND), "direction": "in" });
             let pool = format!("/v1/sps/{sp}/prize-pool");
             self.change(Flow::Award, serving, "POST", pool, &format!("{key}-fund"), fund).await;
             asked = self.change(Flow::Award, serving, "POST", path(), &format!("{key}-again"), body(key)).await;
@@ -504,7 +505,7 @@ impl Living {
         }
         if let Some(award) = asked.filter(|answer| answer.text("status") == "awaiting_approval") {
             let path = format!("/v1/awards/{}/decision", award.text("award_id"));
-            let word = json!({ "approved": random.happens(800_000), "by": "head" });
+            let word = json!({ "approved": random.happens(800_000) });
             self.change(Flow::Award, serving, "POST", path, &format!("{key}-word"), word).await;
         }
         if random.happens(200_000) {

@@ -280,7 +280,7 @@ fn order_differs(id: &str, bought: &Bought, order: &Value) -> Option<String> {
     let status = text("status");
     let refunded = fen(text("refunded"));
     let acknowledged: i64 = bought.refunds.iter().sum();
-    if text("msisdn") != bought.msisdn
+    if text("msisdn") != format!("{}****{}", &bought.msisdn[..3], &bought.msisdn[7..])
         || fen(text("amount")) != bought.amount
         || text("payment_id") != bought.payment_id
     {

@@ -1,10 +1,12 @@
 //! HTTP client as an integrator would write one: the same `Idempotency-Key` on every retry, another node after a
-//! failure, a bound over all tries.
+//! failure, a bound over all tries. It acts as the built-in users of development mode.
 
 use std::time::{Duration, Instant};
 
+use mpss_channels::http::development;
 use mpss_core::amount::parse_yuan;
 pub use mpss_core::amount::yuan;
+use mpss_routing::PeerCall;
 use reqwest::Method;
 use serde_json::Value;
 
@@ -221,22 +223,17 @@ impl Client {
     }
 
     async fn send(&self, url: &str, ask: &Ask) -> Result<Answer, String> {
-        let mut request = self.http.request(ask.method.clone(), format!("{url}{}", ask.path));
-        if let Some(key) = &ask.key {
-            request = request.header("idempotency-key", key);
-        }
-        for (name, value) in &ask.headers {
-            request = request.header(*name, value);
-        }
-        if let Some(body) = &ask.body {
-            request = request.json(body);
-        }
-        let response = request.send().await.map_err(told)?;
-        let header = |name| response.headers().get(name).and_then(|value| value.to_str().ok()).map(str::to_owned);
-        let (status, content_type) = (response.status().as_u16(), header("content-type").unwrap_or_default());
+        let key = ask.key.clone().map(|key| ("idempotency-key", key));
+        let media = ask.body.as_ref().map(|_| ("content-type", "application/json".to_owned()));
+        let headers = ask.headers.iter().cloned().chain(key).chain(media).map(|(name, value)| (name.to_owned(), value));
+        let body = ask.body.as_ref().map(Value::to_string).unwrap_or_default().into();
+        let call =
+            PeerCall { method: ask.method.to_string(), path: ask.path.clone(), headers: headers.collect(), body };
+        let reply = development::send_over_http(&self.http, url, call).await.map_err(told)?;
+        let header = |name| reply.header(name).map(str::to_owned);
+        let (status, content_type) = (reply.status, header("content-type").unwrap_or_default());
         let (replayed, retry_after) = (header("idempotent-replayed").is_some(), header("retry-after"));
-        let bytes = response.bytes().await.map_err(told)?;
-        let body = serde_json::from_slice(&bytes).unwrap_or(Value::Null);
+        let body = serde_json::from_slice(&reply.body).unwrap_or(Value::Null);
         Ok(Answer { status, replayed, body, content_type, retry_after, tries: 1 })
     }
 }

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use mpss_channels::http::development::UNLIMITED_CALLERS;
 use serde_json::Value;
 
 use super::client::{Ask, Client};
@@ -480,7 +481,8 @@ impl Country {
                 add(format!("provinces.{province}"), vec![format!("peer_urls = {urls:?}")]);
             }
         }
-        add("door".into(), vec!["callers = \"loopback\"".to_owned()]);
+        add("auth".into(), vec!["mode = \"development\"".to_owned()]);
+        add("door".into(), UNLIMITED_CALLERS.map(|limit| limit.trim_start_matches("door.").to_owned()).to_vec());
         let pepper = format!("{:02x}", node.province.parse::<u8>().expect("two digits")).repeat(32);
         add("password.peppers".into(), vec![format!("1 = \"{pepper}\"")]);
         let seal = format!("{:02x}", node.province.parse::<u8>().expect("two digits")).repeat(31);

@@ -350,11 +350,11 @@ impl<'a> Trade<'a> {
         let key = format!("goods-{province}-{}-{}", goods.sp_id, goods.title.replace(' ', "-"));
         let body = json!({
             "sp_id": goods.sp_id, "title": goods.title, "application": "card_sale", "scope": goods.scope,
-            "price": yuan(goods.price), "delivery_deadline_ms": goods.delivery_deadline_ms, "uploaded_by": "uploader",
+            "price": yuan(goods.price), "delivery_deadline_ms": goods.delivery_deadline_ms,
         });
         let product = self.must(province, &Ask::post("/v1/products", &key[..key.len().min(60)], body)).await;
         let product = product.text("product_id");
-        let review = json!({ "decision": "approve", "reviewed_by": "reviewer" });
+        let review = json!({ "decision": "approve" });
         self.must(province, &Ask::post(format!("/v1/products/{product}/review"), format!("r-{product}"), review)).await;
         let publish = Ask::post(format!("/v1/products/{product}/publish"), format!("p-{product}"), json!({}));
         self.must(province, &publish).await;
@@ -405,7 +405,7 @@ impl<'a> Trade<'a> {
     /// When the subscriber has no account in the record.
     pub async fn top_up(&self, province: &str, msisdn: &str, key: &str, fen: i64) -> Result<Answer, String> {
         let account = self.record.rows().wallets[msisdn].account_id.clone();
-        let body = json!({ "method": "cash", "amount": yuan(fen), "agent_id": "agent-1" });
+        let body = json!({ "method": "cash", "amount": yuan(fen) });
         let ask = Ask::post(format!("/v1/accounts/{account}/top-ups"), key, body);
         self.run(province, Errand { ask, kind: Kind::TopUp { msisdn: msisdn.into() } }).await
     }

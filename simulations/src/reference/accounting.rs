@@ -16,7 +16,8 @@ impl Reference {
                 JournalBody::Posted { reason: PostingReason::Positions(_), postings, .. } => {
                     self.add_to_books(postings)
                 }
-                JournalBody::Charged(_)
+                JournalBody::Audited { .. }
+                | JournalBody::Charged(_)
                 | JournalBody::Cleared(_)
                 | JournalBody::DayCut(_)
                 | JournalBody::CdrFileClosed(_)

@@ -15,7 +15,7 @@ use super::purchase::check_amount;
 use super::wallet::{Movement, Wallet};
 
 /// A subscriber.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Person {
     pub(super) customer_code: u64,
     pub(super) tier: Tier,

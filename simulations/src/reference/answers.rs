@@ -31,7 +31,7 @@ impl First {
 }
 
 /// First answers.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct Answers {
     by_key: BTreeMap<u128, First>,
     /// The keys in the order they were remembered.

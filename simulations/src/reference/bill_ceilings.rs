@@ -29,7 +29,7 @@ pub(super) struct OfBill {
 }
 
 /// The rules, and when a subscriber last paid for a customer with which password.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct BillRules {
     policy: BillPolicy,
     known: BTreeMap<Msisdn, BTreeMap<BillCustomer, (LogTime, u32)>>,

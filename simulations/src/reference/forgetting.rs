@@ -26,7 +26,7 @@ const LOOKS_EVERY_MS: u64 = 60_000;
 const LOOKS_AT: usize = 512;
 
 /// How far forgetting may have come, and how far it must have come.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct Forgetting {
     /// Orders that ended before this may be gone.
     orders_before: LogTime,
@@ -40,7 +40,7 @@ pub(super) struct Forgetting {
 }
 
 /// The time in which the real one must come across everything that was old when it began.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Sweep {
     began_at: LogTime,
     orders_before: LogTime,

@@ -8,7 +8,7 @@ use mpss_domain::{LogTime, ProvinceId};
 const SINCE_MS: u64 = 1_577_836_800_000;
 
 /// The last identity issued.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct Identities {
     /// Milliseconds since 2020.
     ms: u64,

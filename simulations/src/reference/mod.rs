@@ -44,6 +44,7 @@ mod rules;
 mod scope;
 mod shipping;
 mod sp_events;
+mod staff;
 mod tickets;
 mod time_passes;
 mod transfers;
@@ -86,7 +87,7 @@ const RECORDS_SOFT_MAX: usize = 24_000;
 const QUOTED_MAX: usize = 400;
 
 /// One province as the specification has it.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Reference {
     province: ProvinceId,
     now: LogTime,
@@ -120,6 +121,7 @@ pub struct Reference {
     crediting: BTreeSet<TransferId>,
     incoming: BTreeMap<TransferId, IncomingTransfer>,
     vault: Vault,
+    approvals: BTreeMap<mpss_domain::ActId, staff::ApprovalRequest>,
     outbox: Outbox,
     answers: Answers,
     /// All books but the single wallets, which stand here as one line.
@@ -164,6 +166,7 @@ impl Reference {
             crediting: BTreeSet::new(),
             incoming: BTreeMap::new(),
             vault: Vault::default(),
+            approvals: BTreeMap::new(),
             outbox: Outbox::default(),
             answers: Answers::default(),
             books: BTreeMap::new(),
@@ -208,7 +211,7 @@ impl Reference {
 
         for (place, (command, found)) in batch.commands.iter().zip(replies).enumerate() {
             self.command = place;
-            self.settle_what_was_forgotten(&command.verb, found, journal);
+            self.settle_what_was_forgotten(staff::requested(&command.verb), found, journal);
             let expected = self.answer(command, found);
             if expected != *found {
                 differences.push(format!(
@@ -229,14 +232,14 @@ impl Reference {
         if found.outcome == Outcome::Refused(Refusal::SpBusy) && self.may_be_busy(&command.verb) {
             return now(Outcome::Refused(Refusal::SpBusy), self.index);
         }
-        if is_of_the_close(&command.verb) {
+        if is_of_the_close(&command.verb) || staff::is_unmodelled(&command.verb) {
             return found.clone();
         }
         let Some(request) = command.request else {
             return now(self.outcome(&command.verb), self.index);
         };
         // What is keyed on an order is known as long as the order is kept.
-        let order = match command.verb {
+        let order = match *staff::requested(&command.verb) {
             Verb::ReverseOrder(command::ReverseOrder { order, .. })
             | Verb::RefundOrder(command::RefundOrder { order, .. })
             | Verb::RevealCards(command::RevealCards { order, .. }) => Some(order),
@@ -266,6 +269,10 @@ impl Reference {
 
     fn decide(&mut self, verb: &Verb) -> Result<Outcome, Refusal> {
         match verb {
+            Verb::AskAct(request) => self.request(request),
+            Verb::DecideAct(decision) => self.decide_request(decision),
+            Verb::PermitGroupChange(_) => Ok(Outcome::Done),
+            Verb::CheckPassword(request) => self.sign_in(request.msisdn, request.verdict),
             Verb::OpenAccount(_) => self.open_account(verb),
             Verb::ChangeAccount(command::ChangeAccount {
                 account,
@@ -461,14 +468,14 @@ const fn is_of_the_close(verb: &Verb) -> bool {
 }
 
 /// Changes to national products, as the national platform has told them.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 struct NationalGoods {
     told: Vec<GoodsChange>,
     upto: u64,
 }
 
 /// Effects that are not done.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 struct Outbox {
     last: u64,
     told: BTreeMap<EffectId, EffectRow>,
@@ -476,5 +483,5 @@ struct Outbox {
 }
 
 /// Number of events of each SP.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 struct Told(BTreeMap<SpId, u64>);

@@ -17,7 +17,7 @@ use mpss_domain::{
 use super::{Reference, tells_of_a_race};
 
 /// An order in the reference model.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Sale {
     pub(super) payment: PaymentId,
     pub(super) msisdn: Msisdn,

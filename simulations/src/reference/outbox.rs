@@ -13,6 +13,12 @@ impl Reference {
         self.effect(Effect::Sms { to, language, text });
     }
 
+    /// Sends an SMS to a number that may be of another province, and then in the default language.
+    pub(super) fn text_number(&mut self, to: Msisdn, text: SmsText) {
+        let language = self.people.get(&to).map(|person| person.language).unwrap_or_default();
+        self.effect(Effect::Sms { to, language, text });
+    }
+
     pub(super) fn effect(&mut self, effect: Effect) {
         self.effect_not_before(self.now, effect);
     }

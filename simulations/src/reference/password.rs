@@ -1,7 +1,7 @@
 //! The payment password: wrong ones are counted per subscriber and day; five lock until the next day
 //! (product §2).
 
-use mpss_domain::{AccountId, Msisdn, PasswordVerdict, Refusal, SmsText};
+use mpss_domain::{AccountId, Msisdn, Outcome, PasswordVerdict, Refusal, SmsText};
 
 use super::Reference;
 use super::days::{day_of, next_day};
@@ -37,6 +37,13 @@ impl Reference {
             self.text(msisdn, SmsText::PasswordLocked { until });
         }
         Err(Refusal::WrongPassword)
+    }
+
+    /// Checks the password for a session. A lock is recorded on the subscriber's newest account.
+    pub(super) fn sign_in(&mut self, msisdn: Msisdn, verdict: PasswordVerdict) -> Result<Outcome, Refusal> {
+        self.check_at_home(msisdn)?;
+        let newest = self.people.get(&msisdn).and_then(|person| person.accounts.last());
+        self.check_password(msisdn, *newest.ok_or(Refusal::AccountNotFound)?, verdict).map(|()| Outcome::Done)
     }
 
     /// Checks the password, and gives the owner of the account.

@@ -14,7 +14,7 @@ use super::purchase::{Debit, check_amount, check_visible};
 use super::{Reference, tells_of_a_race};
 
 /// Recorded decision about a payment id.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Decision {
     /// Nothing is known of the payment when its reversal came first.
     pub(super) order: Option<OrderId>,

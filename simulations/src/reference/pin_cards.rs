@@ -29,7 +29,7 @@ const PIN_BYTES_MAX: usize = 128;
 const LIFE_DAYS_MAX: u32 = 36_525;
 
 /// A card, since it came in.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Card {
     sp: SpId,
     row: PinCard,
@@ -49,7 +49,7 @@ impl Card {
 }
 
 /// A batch that came in.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Loaded {
     content: u64,
     at: LogTime,
@@ -57,7 +57,7 @@ struct Loaded {
 }
 
 /// All cards, by the order in which they came in.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct Vault {
     cards: BTreeMap<u64, Card>,
     batches: BTreeMap<(ProductId, BatchId), Loaded>,

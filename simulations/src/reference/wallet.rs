@@ -14,7 +14,7 @@ use super::days::day_of;
 const MOVED_MAX: usize = 256;
 
 /// An account.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Wallet {
     pub(super) msisdn: Msisdn,
     pub(super) kind: AccountKind,

@@ -1,5 +1,6 @@
 //! Steps that ask for something: each is one request of the public API.
 
+use mpss_core::staff::built_in::USERS;
 use mpss_domain::ProvinceId;
 use serde_json::{Value, json};
 
@@ -27,9 +28,12 @@ impl Asked {
 impl Cast {
     /// Asks, and compares the answer with what is expected.
     pub(super) async fn asks(&mut self, line: usize, words: &Words<'_>, expected: &Expected<'_>) -> Result<(), String> {
+        if let Some(name) = words.get("by").filter(|name| USERS.iter().all(|user| user.name != *name)) {
+            return Err(format!("by={name}: not a built-in user; the reviewers are hua and lin"));
+        }
         let asked = self.request(words)?;
         let question = Question {
-            who: words.name(0).to_owned(),
+            who: words.get("by").unwrap_or(words.name(0)).to_owned(),
             flow: "step",
             province: asked.province,
             method: asked.method,
@@ -99,7 +103,7 @@ impl Cast {
                 let secret = json!({ "payment_password": password });
                 match words.verb {
                     "top-up" => {
-                        let body = json!({ "method": "cash", "agent_id": "agent-1" });
+                        let body = json!({ "method": "cash" });
                         Asked::post(*home, path("/top-ups"), with(body, &[("amount", "amount")]))
                     }
                     "change" => Asked { province: *home, method: "PATCH", path: path(""), body: with(secret, &LIMITS) },
@@ -124,7 +128,7 @@ impl Cast {
                     body["delivery_deadline_ms"] = duration_ms(deadline)?.into();
                 }
                 let fields = ["title", "application", "scope", "price"].map(|field| (field, field));
-                let body = with(body, &[&fields[..], &[("by", "uploaded_by")]].concat());
+                let body = with(body, &fields);
                 Asked::post(province, "/v1/products".to_owned(), body)
             }
             "review" | "publish" | "withdraw" => {
@@ -132,7 +136,7 @@ impl Cast {
                 let mut body = json!({});
                 if words.verb == "review" {
                     let decision = if words.get("reject").is_some() { "reject" } else { "approve" };
-                    body = with(json!({ "decision": decision }), &[("by", "reviewed_by"), ("reject", "reason")]);
+                    body = with(json!({ "decision": decision }), &[("reject", "reason")]);
                 }
                 Asked::post(province, format!("/v1/products/{product}/{}", words.verb), body)
             }

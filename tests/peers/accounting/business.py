@@ -6,6 +6,7 @@ import decimal
 import read_cdr
 from accounting.door import Door, settles
 from support.checks import TIMEOUT, expect, fen, yuan
+from support.development import bearer
 
 PASSWORD = "482913"
 # Numbers of each province begin so.
@@ -50,8 +51,8 @@ class Province(Door):
 
     def product(self, sp, price_fen, title="茶", application="pay_per_use", scope="local"):
         terms = {"sp_id": sp, "title": title, "application": application, "scope": scope, "price": yuan(price_fen)}
-        product = self.must("POST /v1/products", terms | {"delivery_deadline_ms": 600_000, "uploaded_by": "zhu"})["product_id"]
-        self.must(f"POST /v1/products/{product}/review", {"decision": "approve", "reviewed_by": "hua"})
+        product = self.must("POST /v1/products", terms | {"delivery_deadline_ms": 600_000})["product_id"]
+        self.must(f"POST /v1/products/{product}/review", {"decision": "approve"})
         self.must(f"POST /v1/products/{product}/publish", {})
         return product
 
@@ -66,8 +67,10 @@ class Province(Door):
     def account(self, msisdn, kind):
         return self.must("POST /v1/accounts", {"msisdn": msisdn, "kind": kind, "payment_password": PASSWORD})["account_id"]
 
-    def cash(self, subscriber, amount_fen, agent="agent-17"):
-        self.must(f"POST /v1/accounts/{subscriber.wallet}/top-ups", {"method": "cash", "amount": yuan(amount_fen), "agent_id": agent})
+    def cash(self, subscriber, amount_fen, agent=None):
+        """Tops up at the built-in agent, or at a new one of this name."""
+        token = agent and self.must(f"PUT /v1/channels/{agent}", {"daily_ceiling": "10000.00", "days": 30})["secret"]
+        self.must(f"POST /v1/accounts/{subscriber.wallet}/top-ups", {"method": "cash", "amount": yuan(amount_fen)}, **bearer(token))
 
     def raise_ceilings(self):
         """So that a few subscribers can buy much."""
@@ -91,9 +94,9 @@ class Province(Door):
         return refund
 
     def prize(self, sp, order, subscriber, amount_fen, kind):
-        self.must(f"POST /v1/sps/{sp}/prize-pool", {"amount": yuan(amount_fen), "direction": "in", "by": "mei"})
+        self.must(f"POST /v1/sps/{sp}/prize-pool", {"amount": yuan(amount_fen), "direction": "in"})
         award = {"sp_id": sp, "reference": "0001", "order_id": order, "msisdn": subscriber.msisdn, "prize": yuan(amount_fen)}
-        return self.must("POST /v1/awards", award | {"account_kind": kind, "by": "zhu"})["award_id"]
+        return self.must("POST /v1/awards", award | {"account_kind": kind})["award_id"]
 
     def credit(self, account):
         """The balance of a ledger account in fen, positive in credit."""

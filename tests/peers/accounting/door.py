@@ -1,11 +1,13 @@
 """The HTTP door of a province or a simulator, by Python's own client."""
 
 import collections
+import functools
 import http.client
 import json
 import urllib.parse
 import uuid
 
+from support import development
 from support.checks import TIMEOUT, CheckFailed, expect, until
 
 Answer = collections.namedtuple("Answer", "status body headers")
@@ -16,10 +18,15 @@ class Door:
         self.urls = list(urls)
 
     def once(self, url, line, body=None, headers=None):
-        """A body of bytes goes as it is, any other as JSON. What comes back is bytes unless it is JSON."""
+        """Sends a request as the built-in users. A body of bytes goes as it is, any other as JSON."""
+        content = body if body is None or isinstance(body, bytes) else json.dumps(body)
+        return development.send(functools.partial(self.exchange, url), *line.split(), content, headers or {})
+
+    def exchange(self, url, method, path, content, headers):
+        """The body of the response is bytes unless it is JSON."""
         connection = http.client.HTTPConnection(urllib.parse.urlsplit(url).netloc, timeout=TIMEOUT)
         try:
-            connection.request(*line.split(), body if body is None or isinstance(body, bytes) else json.dumps(body), headers or {})
+            connection.request(method, path, content, headers)
             answer = connection.getresponse()
             content = answer.read()
         finally:
@@ -62,9 +69,9 @@ class Door:
 
     def change(self, path, body):
         """Terms that one person sets and a second approves."""
-        asked = self.ask(f"PUT {path}", body | {"by": "mei"})
+        asked = self.ask(f"PUT {path}", body)
         expect(f"PUT {path} ({asked.body})", (asked.status, asked.body.get("status")), (202, "awaiting_approval"))
-        self.must(f"POST {path}/approval", {"decision": "approve", "by": "lin"})
+        self.must(f"POST {path}/approval", {"decision": "approve"})
 
     def status_of(self, path, *wanted, seconds=TIMEOUT):
         """The thing at this path, once it has one of these states."""

@@ -14,6 +14,7 @@ import uuid
 from accounting.business import purchase
 from accounting.door import settles
 from support.checks import TIMEOUT, CheckFailed
+from support.development import default_token
 
 LENGTH = re.compile(rb"content-length: (\d+)", re.IGNORECASE)
 
@@ -22,6 +23,8 @@ def request(line, body):
     """With `%d` for the number that makes its request id."""
     content = json.dumps(body)
     head = f"{line} HTTP/1.1\r\nhost: mpss\r\ncontent-type: application/json\r\ncontent-length: {len(content)}\r\n"
+    if token := default_token(*line.split(), content):
+        head += f"authorization: Bearer {token}\r\n"
     return f"{head}idempotency-key: {uuid.uuid4().hex[:16]}-%d\r\n\r\n{content.replace('%', '%%')}".encode()
 
 

@@ -48,7 +48,7 @@ def their_lines(simulator, day, query=""):
 
 
 def upload(counterparty, day, layout="canonical"):
-    return f"POST /v1/reconciliations/{counterparty}/files?day={day}&layout={layout}&by=mei"
+    return f"POST /v1/reconciliations/{counterparty}/files?day={day}&layout={layout}"
 
 
 def send(province, counterparty, day, content, layout="canonical"):

@@ -38,17 +38,17 @@ def fee_plan(here, sp, **more):
 
 def settle(here, sp, day):
     """Drawn by one person and, where that is asked for, approved by another."""
-    drawn = here.must("POST /v1/settlements", {"counterparty": f"sp:{sp}", "upto_day": str(day), "by": "mei"})
+    drawn = here.must("POST /v1/settlements", {"counterparty": f"sp:{sp}", "upto_day": str(day)})
     if drawn["status"] == "drawn":
         path = f"POST /v1/settlements/{drawn['settlement_id']}/decision"
-        here.refuses("decided_by_maker", path, {"decision": "approve", "by": "Mei"})
-        here.must(path, {"decision": "approve", "by": "lin"})
+        here.refuses("decided_by_maker", path, {"decision": "approve"}, authorization="Bearer dev-finance")
+        here.must(path, {"decision": "approve"})
     return drawn
 
 
 def instruct(here, settlements, form):
     """The path of the payout file, and its bytes."""
-    made = here.ask("POST /v1/payout-files", {"settlement_ids": [one["settlement_id"] for one in settlements], "format": form, "by": "lin"})
+    made = here.ask("POST /v1/payout-files", {"settlement_ids": [one["settlement_id"] for one in settlements], "format": form})
     expect(f"the payout file ({made.body})", made.status in (200, 201), True)
     path = made.headers["location"]
     return path, here.must(f"GET {path}")

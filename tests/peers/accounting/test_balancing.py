@@ -83,20 +83,19 @@ def test_adjustments_need_a_maker_and_a_checker(demo):
     def decided(adjustment, maker, checker, written_off):
         path = f"POST /v1/adjustments/{adjustment}/decision"
         expect("written off while it waits", here.credit("written_off"), 100_000 - written_off)
-        for name in (maker, maker.upper()):
-            here.refuses("decided_by_maker", path, {"decision": "approve", "by": name})
-        here.must(path, {"decision": "approve", "by": checker})
+        here.refuses("decided_by_maker", path, {"decision": "approve"}, authorization=f"Bearer {maker}")
+        here.must(path, {"decision": "approve"}, authorization=f"Bearer {checker}")
         expect("written off and suspense", (here.credit("written_off"), here.credit("suspense")), (written_off, 100_000 - written_off + small))
 
-    made = here.ask("POST /v1/adjustments", {"difference_ids": [large], "way": "write_off", "note": "nobody claims it", "by": "meiling"})
+    made = here.ask("POST /v1/adjustments", {"difference_ids": [large], "way": "write_off", "note": "nobody claims it"})
     expect(f"the adjustment ({made.body})", (made.status, made.body.get("status"), made.body.get("fen")), (201, "proposed", 100_000))
     adjustment = made.body["adjustment_id"]
-    decided(adjustment, "meiling", "linfeng", 100_000)
-    reversal = here.must(f"POST /v1/adjustments/{adjustment}/reversal", {"note": "somebody does", "by": "wangwei"})["adjustment_id"]
-    decided(reversal, "wangwei", "zhaolei", 0)
+    decided(adjustment, "dev-finance", "dev-finance-2", 100_000)
+    reversal = here.must(f"POST /v1/adjustments/{adjustment}/reversal", {"note": "somebody does"}, authorization="Bearer dev-finance-2")["adjustment_id"]
+    decided(reversal, "dev-finance-2", "dev-finance", 0)
     shown = [here.must(f"GET /v1/adjustments/{one}") for one in (adjustment, reversal)]
     expect("the adjustment", shown[0]["status"], "reversed")
-    expect("who is not named", [name for name in ("meiling", "linfeng", "wangwei", "zhaolei") if name not in json.dumps(shown)], [])
+    expect("makers and checkers", [(one["by"], one["decided_by"]) for one in shown], [("cai", "jin"), ("jin", "cai")])
     expect("the difference", [one["status"] for one in differences(here, f"run_id={run['run_id']}&limit=200") if one["difference_id"] == large], ["open"])
 
     listed = csv.DictReader(io.StringIO(here.must(f"GET /v1/differences?run_id={run['run_id']}", accept="text/csv").decode()))
@@ -107,13 +106,13 @@ def test_adjustments_need_a_maker_and_a_checker(demo):
     writer = csv.DictWriter(filled, listed.fieldnames)
     writer.writeheader()
     writer.writerows(row | {"way": "write_off", "note": "小额, 核销"} | bad.get(at, {}) for at, row in enumerate(rows))
-    results = here.must("POST /v1/difference-files?by=sunli", filled.getvalue().encode())["lines"]
+    results = here.must("POST /v1/difference-files", filled.getvalue().encode())["lines"]
     refused = {result["line"]: result["refused"] for result in results if result.get("refused")}
     # The header is line 1.
     expect("results, and the lines that are refused", (len(results), sorted(refused)), (100, [at + 2 for at in bad]))
     left = {item["difference_id"] for item in here.must("GET /v1/suspense")["items"]}
     expect("the items that are left", left, {large, *(rows[at]["difference_id"] for at in bad)})
     expect("written off and suspense", here.credit("written_off") + here.credit("suspense"), 100_000 + small)
-    expect("who is named for the file", "sunli" in json.dumps(here.must(f"GET /v1/adjustments/{results[0]['adjustment_id']}")), True)
+    expect("who is named for the file", "cai" in json.dumps(here.must(f"GET /v1/adjustments/{results[0]['adjustment_id']}")), True)
     demo.move(D2)
     here.checked(D1)

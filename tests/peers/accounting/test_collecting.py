@@ -119,7 +119,7 @@ def collected(request, cluster, province, load):
         for one in buying:
             one.result()
 
-    province.must("POST /v1/cdr-files/close", {"by": "mei"})
+    province.must("POST /v1/cdr-files/close", {})
     files = settles("the last file", province.cdr_files, lambda files: files[-1].last >= len(acknowledged) + len(buyers))
     return files, acknowledged, collector
 
@@ -167,7 +167,7 @@ def test_cdr_files_are_rebuilt_byte_for_byte(cluster, province, collected):
 def test_receipt_is_applied_once_and_a_forged_one_is_refused(province, collected):
     file = collected[0][0]
     rejected = [(cdr.number, "E01", "unknown number") for cdr in file.records[-3:]]
-    line, forged = f"POST /v1/cdr-files/{file.number}/receipt?by=billing", file._replace(sha256=f"{int(file.sha256[0], 16) ^ 1:x}{file.sha256[1:]}")
+    line, forged = f"POST /v1/cdr-files/{file.number}/receipt", file._replace(sha256=f"{int(file.sha256[0], 16) ^ 1:x}{file.sha256[1:]}")
     province.refuses("receipt_mismatch", line, read_cdr.receipt(forged, rejected), content_type="text/plain")
     expect("differences of a refused receipt", differences(province, "class=billing_rejected"), [])
     for _ in range(2):

@@ -44,13 +44,13 @@ def written_by_us(demo):
     here.buy(visitor, here.product(sp, 300, scope="roaming"))
     taxed = f"/v1/awards/{here.prize(other, here.buy(holder, bet), holder, 1_200_000, 'bank')}"
     if here.must(f"GET {taxed}")["status"] == "awaiting_approval":
-        here.must(f"POST {taxed}/decision", {"approved": True, "by": "lin"})
+        here.must(f"POST {taxed}/decision", {"approved": True})
     here.status_of(taxed, "accepted")
     demo.move(D1)
     strangers = [stranger(D, 100 + at, their_id='"' + name.replace('"', '""') + '"') for at, name in enumerate(HOSTILE)]
     reconcile(here, "bank", D, [line._replace(fee_fen=3) for line in their_lines(demo.bank, D)] + strangers)
     settlements = [settle(here, one, D) for one in (sp, other)]
-    here.must("POST /v1/settlements", {"counterparty": "bank", "upto_day": str(D), "by": "mei"})
+    here.must("POST /v1/settlements", {"counterparty": "bank", "upto_day": str(D)})
     demo.bank.must("PUT /simulator/custody/closed-accounts", [CLOSED])
     demo.bank.must("POST /simulator/custody/credits", {"payer": "银联", "amount_fen": 12_345})
     demo.bank.must("POST /simulator/custody/payouts", instruct(here, settlements[:1], "pain.001")[1], content_type="application/xml")

@@ -38,4 +38,4 @@ def test_each_event_has_one_record_in_the_home_province(demo):
     expect("what the visitor's home knows", goods, (visited, sp, film, "1", "pay_per_use", "R", "44", "app"))
     expect("the payment that the refund names", refund.payment, charge.payment)
     expect("why 5.00 came back", [cdr.reason for cdr in found["44"] if cdr.type == "20"], ["sp_refused"])
-    expect("the agent of the cash", [cdr.reason for cdr in found["44"] if cdr.type == "60"], ["agent-17"])
+    expect("the agent of the cash", [cdr.reason for cdr in found["44"] if cdr.type == "60"], ["counter"])

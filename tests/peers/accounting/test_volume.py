@@ -228,10 +228,12 @@ def settling_ratio(timed_demo):
     here, few = demo.here, count // 10
     here.raise_ceilings()
     here.agree("sp:*", D, authority="ours", auto={})
-    sps = all_of(here, (("POST /v1/sps", {"name": f"shop {at}", "notice_url": here.notice_url(f"shop{at % 50}")}) for at in range(2 * few + count)), "sp_id")
-    terms = {"title": "茶", "application": "pay_per_use", "scope": "local", "price": "1.00", "delivery_deadline_ms": 600_000, "uploaded_by": "zhu"}
+    # Each needs an approval, which `Load` does not give.
+    with concurrent.futures.ThreadPoolExecutor(16) as pool:
+        sps = list(pool.map(lambda at: here.sp(f"shop{at % 50}", f"shop {at}"), range(2 * few + count)))
+    terms = {"title": "茶", "application": "pay_per_use", "scope": "local", "price": "1.00", "delivery_deadline_ms": 600_000}
     products = all_of(here, (("POST /v1/products", terms | {"sp_id": sp}) for sp in sps), "product_id")
-    for step, body in (("review", {"decision": "approve", "reviewed_by": "hua"}), ("publish", {})):
+    for step, body in (("review", {"decision": "approve"}), ("publish", {})):
         all_of(here, ((f"POST /v1/products/{product}/{step}", body) for product in products), "product_id")
     buyers = [here.subscriber(10_000_000) for _ in range(32)]
     demo.move(D)
@@ -240,7 +242,7 @@ def settling_ratio(timed_demo):
     here.status_of(f"/v1/accounting/days/{D}", "certified", seconds=LONG)
 
     def settling(some):
-        load = Load(here, [request("POST /v1/settlements", {"counterparty": f"sp:{sp}", "upto_day": str(D), "by": "mei"}) for sp in some], "settlement_id")
+        load = Load(here, [request("POST /v1/settlements", {"counterparty": f"sp:{sp}", "upto_day": str(D)}) for sp in some], "settlement_id")
         expect("settlements", len(set(load.result())), len(some))
         return load.seconds
 

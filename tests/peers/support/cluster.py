@@ -1,6 +1,7 @@
 """One province as three `mpss serve` processes, with simulators and an HTTP client."""
 
 import contextlib
+import functools
 import hashlib
 import hmac
 import http.client
@@ -10,6 +11,7 @@ import tempfile
 import time
 from pathlib import Path
 
+from support import development
 from support.checks import TIMEOUT, CheckFailed, until
 from support.processes import FIRST_PORT, Process, reserve_network, toml_lines
 
@@ -67,7 +69,8 @@ class Cluster:
             "node.data_dir": str(self.data_dir(number)),
             **{f"listen.{listener}": self.address(number, listener) for listener in ("public", "peer", "raft")},
             "password.peppers.1": "5a" * 32,
-            "door.callers": "loopback",
+            "auth.mode": "development",
+            **{f"door.{caller}_requests_per_second": 0 for caller in ("address", "channel", "person")},
             "door.subscriber_requests_per_second": 0,
             "door.request_deadline_ms": 60_000,
             "replication.segment_bytes": 8 << 20,
@@ -125,7 +128,7 @@ class Cluster:
             return response.status, text.decode(errors="replace")
 
     def ask(self, method, path, body=None, signed=False):
-        """Sends a request to one node after another, with one idempotency key, until the outcome is known."""
+        """Sends a request to one node after another, as the built-in users and with one idempotency key, until the outcome is known."""
         headers, content = {}, None
         if method != "GET":
             headers = {"idempotency-key": f"peer-{next(self.request_ids)}", "content-type": "application/json"}
@@ -138,7 +141,7 @@ class Cluster:
                     mac = hmac.new(BANK_KEY, f"{now}\n{method}\n{path}\n".encode() + (content or b""), hashlib.sha256)
                     headers["mpss-signature"] = f"t={now},v1={mac.hexdigest()}"
                 with contextlib.suppress(OSError, http.client.HTTPException):
-                    response = self.once(node, method, path, content, headers)
+                    response = development.send(functools.partial(self.once, node), method, path, content, headers)
                     if response[0] not in RETRYABLE:
                         return response
 

@@ -1,5 +1,6 @@
 """A demo country with an HTTP client, for the OpenAPI and browser tests."""
 
+import functools
 import itertools
 import json
 import os
@@ -7,6 +8,7 @@ import tomllib
 import urllib.error
 import urllib.request
 
+from support import development
 from support.checks import TIMEOUT, CheckFailed, until
 from support.cluster import RETRYABLE
 from support.processes import DemoProcess
@@ -20,20 +22,24 @@ class Nation(DemoProcess):
         super().__init__(mpss, parent)
         self.urls, self.request_ids = self.ready, itertools.count(1)
 
-    def ask(self, method, path, body=None):
-        """Sends a request to the serving province until the outcome is known. Returns the status and the body."""
-        request = urllib.request.Request(self.urls["provinces"][SERVING][0] + path, method=method)
+    def once(self, province, method, path, body, headers):
+        request = urllib.request.Request(self.urls["provinces"][province][0] + path, body, headers, method=method)
+        try:
+            with urllib.request.urlopen(request, timeout=TIMEOUT) as response:
+                return response.status, json.load(response)
+        except urllib.error.HTTPError as error:
+            return error.code, json.load(error)
+
+    def ask(self, method, path, body=None, province=SERVING):
+        """Sends a request as the built-in users until the outcome is known. Returns the status and the body."""
+        content, headers = None, {}
         if body is not None:
-            request.data = json.dumps(body).encode()
-            request.add_header("Content-Type", "application/json")
-            request.add_header("Idempotency-Key", f"prepared-{next(self.request_ids)}")
+            content = json.dumps(body).encode()
+            headers = {"content-type": "application/json", "idempotency-key": f"prepared-{next(self.request_ids)}"}
 
         def attempt():
-            try:
-                with urllib.request.urlopen(request, timeout=TIMEOUT) as response:
-                    return response.status, json.load(response)
-            except urllib.error.HTTPError as error:
-                return error.code not in RETRYABLE and (error.code, json.load(error))
+            response = development.send(functools.partial(self.once, province), method, path, content, headers)
+            return response[0] not in RETRYABLE and response
 
         return until(f"a response to {method} {path}", TIMEOUT, attempt)
 

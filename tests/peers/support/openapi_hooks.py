@@ -21,6 +21,8 @@ import schemathesis
 from http_message_signatures import HTTPMessageSigner, HTTPSignatureKeyResolver, algorithms
 from schemathesis.core.failures import AcceptedNegativeData
 
+from support import development
+
 with open(os.environ["OPENAPI_PEER_PREPARED"]) as file:
     THERE = json.load(file)
 
@@ -120,7 +122,7 @@ class Message:
 
 
 class Signed(requests.auth.AuthBase):
-    """Signs where the document says that callers sign, as whoever may ask there would."""
+    """Signs where the document says that callers sign, and is a built-in user where one is needed."""
 
     def __call__(self, request):
         path = urllib.parse.urlsplit(request.url).path
@@ -130,6 +132,8 @@ class Signed(requests.auth.AuthBase):
             self.messages(request)
         elif path.startswith(SHARED_KEY):
             request.headers["mpss-signature"] = self.shared(request)
+        else:
+            request.headers.update(development.bearer(development.default_token(request.method, path, request.body)))
         return request
 
     @staticmethod

@@ -145,7 +145,7 @@ class Demo(DemoProcess):
         """Number, account with 500.00, and session."""
         proof = {"msisdn": f"1892200{last:04}", "payment_password": PASSWORD}
         account = self.public.must("POST /v1/accounts", self.tokens["app"], proof | {"kind": "virtual"})["account_id"]
-        self.public.must(f"POST /v1/accounts/{account}/top-ups", self.tokens["counter"], {"method": "cash", "amount": "500.00", "agent_id": "counter"})
+        self.public.must(f"POST /v1/accounts/{account}/top-ups", self.tokens["counter"], {"method": "cash", "amount": "500.00"})
         return proof["msisdn"], account, self.door("public", "51").must("POST /v1/sessions", None, proof)["token"]
 
     def buy(self, subscriber, product, province="44"):

@@ -120,7 +120,7 @@ class Subscriber:
         self.sends(OPENING[self.number % len(OPENING)])
         self.status("active")
         self.account = self.shown()["account_id"]
-        body = {"method": "cash", "amount": "100.00", "agent_id": "agent-1"}
+        body = {"method": "cash", "amount": "100.00"}
         self.country.must("POST", f"/v1/accounts/{self.account}/top-ups", body)
         body = {"msisdn": self.msisdn, "product_id": self.product, "quantity": 1, "account_kind": "virtual"}
         self.country.must("POST", "/v1/orders", body | {"payment_password": PASSWORD, "channel": "app"})
@@ -191,8 +191,8 @@ def open_shop(country):
     url = f"http://{country.sp}/sps/peer-sp/notices"
     sp = country.must("POST", "/v1/sps", {"name": "peer-sp", "notice_url": url})["sp_id"]
     body = {"sp_id": sp, "title": "双色球", "application": "lottery", "scope": "local", "price": PRICE}
-    product = country.must("POST", "/v1/products", body | {"uploaded_by": "alice"})["product_id"]
-    country.must("POST", f"/v1/products/{product}/review", {"decision": "approve", "reviewed_by": "rita"})
+    product = country.must("POST", "/v1/products", body)["product_id"]
+    country.must("POST", f"/v1/products/{product}/review", {"decision": "approve"})
     country.must("POST", f"/v1/products/{product}/publish", {})
     return product
 

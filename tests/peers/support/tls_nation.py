@@ -9,6 +9,7 @@ import urllib.request
 import uuid
 from pathlib import Path
 
+from support import development
 from support.checks import TIMEOUT, CheckFailed, until
 from support.processes import FIRST_PORT, Process, reserve_network, run
 
@@ -25,7 +26,7 @@ try_deadline_ms = 20000
 payment_deadline_ms = 50000
 circuit_failures = 1000
 """
-DOOR = "[door]\nsubscriber_requests_per_second = 0\nrequest_deadline_ms = 60000\n"
+DOOR = "[door]\nrequest_deadline_ms = 60000\n" + "".join(f"{caller}_requests_per_second = 0\n" for caller in ("subscriber", "address", "person"))
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
@@ -42,10 +43,14 @@ class Node:
         if self.process:
             self.process.kill()
 
-    def ask(self, path, body=None, key=""):
-        """Status and text; status 0 without an answer."""
+    def ask(self, path, body=None, key="", token=None):
+        """Sends a request with `token`, or else as the built-in users. Returns status and text; status 0 without an answer."""
         headers = {"content-type": "application/json", "idempotency-key": key} if key else {}
-        request = urllib.request.Request(self.url + path, None if body is None else json.dumps(body).encode(), headers)
+        method, content = ("GET", None) if body is None else ("POST", json.dumps(body).encode())
+        return development.send(self.once, method, path, content, headers | development.bearer(token))
+
+    def once(self, method, path, body, headers):
+        request = urllib.request.Request(self.url + path, body, headers, method=method)
         try:
             with DIRECT.open(request, timeout=TIMEOUT) as answer:
                 return answer.status, answer.read().decode()
@@ -54,12 +59,12 @@ class Node:
         except OSError as error:
             return 0, str(error)
 
-    def must(self, path, body=None):
+    def must(self, path, body=None, token=None):
         """Sends a request with one idempotency key until the outcome is known."""
         key = uuid.uuid4().hex
 
         def once():
-            status, text = self.ask(path, body, key)
+            status, text = self.ask(path, body, key, token)
             if 400 <= status < 500:
                 raise CheckFailed(f"{path}: {text}")
             return 200 <= status < 300 and json.loads(text)

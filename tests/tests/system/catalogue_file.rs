@@ -104,7 +104,7 @@ impl Told {
 async fn send(node: &Node, key: &str, file: &File, mut on_line: impl FnMut(usize)) -> Told {
     let mut told = Told::default();
     let client = reqwest::Client::builder().no_proxy().timeout(TIMEOUT).build().expect("a client");
-    let request = client.post(format!("{}/v1/product-files?by=lucy", node.url()));
+    let request = client.post(format!("{}/v1/product-files", node.url())).bearer_auth("dev-reviewer");
     let request = request.header("content-type", "text/csv").header("idempotency-key", key).body(file.text.clone());
     let Ok(mut response) = request.send().await else { return told };
     if response.status() != 200 {

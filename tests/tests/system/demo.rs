@@ -179,7 +179,9 @@ async fn whoever_starts_it_can_be_everybody_and_kill_a_leader() {
         let next = headers.get(LOCATION).and_then(|next| next.to_str().ok()).expect("it leads on").to_owned();
         let cookies = headers.get_all(SET_COOKIE).iter().filter_map(|cookie| cookie.to_str().ok()?.split(';').next());
         let cookies: Vec<_> = cookies.collect();
-        let theirs = browser.get(next).header(COOKIE, cookies.join("; ")).header(ACCEPT_LANGUAGE, "en");
+        // Staff are redirected once more, to the first page of their role.
+        let follower = reqwest::Client::builder().no_proxy().build().expect("a client");
+        let theirs = follower.get(next).header(COOKIE, cookies.join("; ")).header(ACCEPT_LANGUAGE, "en");
         let theirs = theirs.send().await.expect("an answer").text().await.expect("a page");
         assert!(theirs.contains(is_theirs), "{who}: {theirs}");
     }

@@ -4,6 +4,8 @@
 use std::collections::BTreeMap;
 
 use futures::StreamExt;
+use mpss_channels::http::development::send_over_http;
+use mpss_routing::PeerCall;
 use mpss_tests::client::{Answer, Ask};
 use mpss_tests::fixture::{plan, with_country};
 use mpss_tests::number_table::{self, Row};
@@ -46,19 +48,17 @@ fn is_row(number: &str, row: &Row, answer: &Answer) -> Option<String> {
 async fn install(trade: Trade<'_>, key: &str, epoch: u64, lines: &[String]) -> Answer {
     let text = format!("first_prefix,last_prefix,province,operator\n{}\n", lines.join("\n"));
     let url = &trade.country.urls("44")[0];
-    let sent = reqwest::Client::builder()
-        .no_proxy()
-        .build()
-        .expect("an HTTP client")
-        .put(format!("{url}/v1/number-plan?epoch={epoch}"))
-        .header("idempotency-key", key)
-        .header("content-type", "text/csv")
-        .body(text)
-        .send()
-        .await
-        .expect("answered");
-    let status = sent.status().as_u16();
-    let body = sent.json().await.expect("JSON");
+    let client = reqwest::Client::builder().no_proxy().build().expect("an HTTP client");
+    let headers = [("idempotency-key", key), ("content-type", "text/csv")];
+    let headers = headers.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec();
+    let call = PeerCall {
+        method: "PUT".to_owned(),
+        path: format!("/v1/number-plan?epoch={epoch}"),
+        headers,
+        body: text.into(),
+    };
+    let reply = send_over_http(&client, url, call).await.expect("answered");
+    let (status, body) = (reply.status, serde_json::from_slice(&reply.body).expect("JSON"));
     Answer { status, replayed: false, body, content_type: String::new(), retry_after: None, tries: 1 }
 }
 

@@ -150,7 +150,7 @@ fn order_of(key: &str, msisdn: &str, product: &str, password: &str, more: &Value
 async fn open(trade: Trade<'_>, msisdn: &str, password: &str) {
     let body = json!({ "msisdn": msisdn, "kind": "virtual", "payment_password": password });
     let account = trade.must("51", &Ask::post("/v1/accounts", format!("open-{msisdn}"), body)).await.text("account_id");
-    let body = json!({ "method": "cash", "amount": yuan(MONEY), "agent_id": "agent-1" });
+    let body = json!({ "method": "cash", "amount": yuan(MONEY) });
     trade.must("51", &Ask::post(format!("/v1/accounts/{account}/top-ups"), format!("cash-{msisdn}"), body)).await;
 }
 

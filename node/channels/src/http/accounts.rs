@@ -19,7 +19,7 @@ use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::amount::amount;
 use crate::intake::json::{Secret, Str};
-use crate::intake::{EdgeCode, Problem, field, text};
+use crate::intake::{EdgeCode, Problem, field};
 
 pub(super) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
@@ -260,10 +260,9 @@ pub(crate) struct CloseAsk<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
     payment_password: Secret<'a>,
-    /// The agent who pays a remaining balance out in cash; without one a balance refuses the closing.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "agent-17")]
-    pay_out_agent: Option<Str<'a>>,
+    /// Pays a remaining balance out in cash; the caller must be a cash agent. Without it an account with a balance is not closed.
+    #[serde(default)]
+    pay_out: bool,
 }
 
 /// Close an account (销户).
@@ -279,8 +278,7 @@ pub(crate) async fn close(State(api): State<ApiState>, call: ApiRequest) -> Answ
     let (key, account): (_, AccountId) = (call.key()?, call.id()?);
     let ask: CloseAsk<'_> = call.json()?;
     let password = field::password("payment_password", ask.payment_password.reveal())?;
-    let agent = ask.pay_out_agent.as_ref().map(|agent| text::code("pay_out_agent", agent.as_str())).transpose()?;
-    api.check_agent(&call, ("pay_out_agent", agent.as_deref()), account.province())?;
+    let agent = ask.pay_out.then(|| api.cash_agent(&call, account.province())).transpose()?;
     api.admit(account.bits())?;
     if let Some(elsewhere) = api.elsewhere(account.province()) {
         return api.pass_on(&call, elsewhere).await;

@@ -75,7 +75,6 @@ impl FromRequest<ApiState> for ApiRequest {
             call.caller = api.authenticate(&call, credential).await?;
         }
         call.caller.record();
-        call.check_names()?;
         Ok(call)
     }
 }

@@ -1,7 +1,7 @@
 //! Shared state of the public API's handlers.
 
 use std::ops::Deref;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -97,8 +97,7 @@ pub(crate) struct ApiParts {
     /// The day's business, as the status page showed it last.
     pub(crate) today: Recent,
     pub(crate) staff: Staff,
-    /// Made at first use: a node that proves nobody needs none.
-    pub(super) caller_rates: OnceLock<CallerRates>,
+    pub(super) caller_rates: CallerRates,
     rates: Rates,
 }
 
@@ -115,7 +114,7 @@ impl ApiState {
         Self(Arc::new(ApiParts {
             today: Recent::default(),
             staff: Staff::new(context.clone()),
-            caller_rates: OnceLock::new(),
+            caller_rates: CallerRates::new(&context),
             words: Words::new(context.clone()),
             calls: Calls::new(context.clone()),
             home,

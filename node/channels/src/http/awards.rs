@@ -65,10 +65,6 @@ pub(crate) struct AwardAsk<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, example = "virtual")]
     account_kind: Str<'a>,
-    /// The person who enters the award; another one approves it.
-    #[serde(borrow)]
-    #[schema(value_type = String, max_length = 64, example = "lottery-clerk-3")]
-    by: Str<'a>,
 }
 
 /// An award.
@@ -166,7 +162,7 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
         msisdn: field::msisdn("msisdn", ask.msisdn.as_str())?,
         prize: amount("prize", ask.prize.as_str())?,
         wanted: field::account_kind("account_kind", ask.account_kind.as_str())?,
-        by: text::person("by", ask.by.as_str())?,
+        by: call.staff_name()?,
     });
     if let Some(elsewhere) = api.elsewhere(sp.province()) {
         return api.pass_on(&call, elsewhere).await;
@@ -201,13 +197,9 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = DecideAward)]
-pub(crate) struct DecideAsk<'a> {
+pub(crate) struct DecideAsk {
     /// Approved, or rejected.
     approved: bool,
-    /// The approver; not the person who entered the award.
-    #[serde(borrow)]
-    #[schema(value_type = String, max_length = 64, example = "lottery-head")]
-    by: Str<'a>,
 }
 
 /// An award that was approved or rejected.
@@ -229,13 +221,13 @@ pub(crate) struct DecidedBody {
 #[utoipa::path(
     post, path = "/v1/awards/{id}/decision", tag = "awards", operation_id = "decide_award",
     params(("id" = String, Path, description = "The award", example = "W20260101120000000-44-00001")),
-    request_body = DecideAsk<'_>,
+    request_body = DecideAsk,
     responses((status = 200, description = "Decided", body = DecidedBody)),
 )]
 pub(crate) async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, award): (_, AwardId) = (call.key()?, call.id()?);
-    let ask: DecideAsk<'_> = call.json()?;
-    let by = text::person("by", ask.by.as_str())?;
+    let ask: DecideAsk = call.json()?;
+    let by = call.staff_name()?;
     if let Some(elsewhere) = api.elsewhere(award.province()) {
         return api.pass_on(&call, elsewhere).await;
     }

@@ -92,14 +92,13 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
         .plan()
         .home_of(msisdn, view.now().max(api.wall()))
         .map_err(|refusal| Problem::refused(refusal).blaming("msisdn"))?;
-    let is_proved = api.context.settings.door.callers == mpss_config::Callers::Proved;
     let (mut products, mut hidden) = (Vec::new(), Vec::new());
     for product in view.products().filter(|product| product.status != ProductStatus::Deleted) {
         let hides = hidden_because(&view, product, belonging.home, location);
         match hides {
             None => products.push(shown(&view, product)),
             // Goods that are not on sale are their SP's business.
-            Some(_) if is_proved && product.status != ProductStatus::Published => {}
+            Some(_) if product.status != ProductStatus::Published => {}
             Some((because, reason)) if explain => {
                 hidden.push(HiddenProduct { product: shown(&view, product), because, reason });
             }

@@ -14,9 +14,9 @@ use utoipa_axum::routes;
 use super::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
+use crate::intake::Problem;
 use crate::intake::field::{self, Shown};
 use crate::intake::json::Str;
-use crate::intake::{Problem, text};
 
 pub(super) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new().routes(routes!(set, show)).routes(routes!(cancel))
@@ -105,10 +105,6 @@ pub(crate) struct CancelAsk<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, pattern = "^[!-~]{1,32}$", example = "26130")]
     draw_id: Str<'a>,
-    /// Name of the person who cancels it, as the SP or the operator knows it.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "lottery-clerk-3")]
-    cancelled_by: Str<'a>,
 }
 
 /// A draw that was cancelled.
@@ -139,7 +135,7 @@ pub(crate) async fn cancel(State(api): State<ApiState>, call: ApiRequest) -> Ans
     let (key, product): (_, ProductId) = (call.key()?, call.id()?);
     let ask: CancelAsk<'_> = call.json()?;
     let draw: DrawId = field::id("draw_id", ask.draw_id.as_str())?;
-    let by = text::person("cancelled_by", ask.cancelled_by.as_str())?;
+    let by = call.staff_name()?;
     if let Some(elsewhere) = api.elsewhere(product.province()) {
         return api.pass_on(&call, elsewhere).await;
     }

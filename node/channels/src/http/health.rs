@@ -79,6 +79,11 @@ pub(crate) async fn ready(State(api): State<ApiState>) -> Answer {
     if api.context.replica.read(|state| state.plan().epoch) == 0 {
         return not_ready("no number plan is in force yet");
     }
+    if api.context.settings.auth.is_development()
+        && !api.context.replica.read(mpss_core::staff::built_in::is_provisioned)
+    {
+        return not_ready("the built-in users do not exist yet");
+    }
     Ok(answer::found(&HealthBody { status: "ready", role: role_name(role) }))
 }
 

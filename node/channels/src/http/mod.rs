@@ -96,7 +96,7 @@ mod webhooks;
 #[cfg(test)]
 mod tests;
 
-pub use access::{Door, with_browser_headers};
+pub use access::{Door, development, with_browser_headers};
 pub(crate) use accounting::uploads::deadline as file_deadline;
 pub use api_state::{HttpOptions, MetricsText};
 pub use in_process_client::{ApiProblem, InProcessClient};
@@ -108,54 +108,30 @@ pub use staff::acts::{ActBody, ActChange, ActPosting};
 
 use api_state::ApiState;
 
-/// The public API of a node, bounded as its settings say, what counts its requests, and its handlers for other doors of
-/// the node.
-pub fn router(
-    context: Context,
-    home: Home,
-    serving: Serving,
-    metrics_text: MetricsText,
-) -> (Router, InFlight, InProcessClient) {
-    let options = HttpOptions::new(&context.settings.door, metrics_text);
-    router_and_client(context, home, serving, options)
-}
-
-/// The public API of a node with these bounds, and what counts its requests.
-#[cfg(test)]
-pub(crate) fn router_with(context: Context, home: Home, serving: Serving, options: HttpOptions) -> (Router, InFlight) {
-    let (router, in_flight, _) = router_and_client(context, home, serving, options);
-    (router, in_flight)
-}
-
-/// The public API of a node with these bounds, what counts its requests, and its handlers for other doors of the node.
-pub fn router_and_client(
-    context: Context,
-    home: Home,
-    serving: Serving,
-    options: HttpOptions,
-) -> (Router, InFlight, InProcessClient) {
+/// Builds the API of a node. The client that is returned calls it in process and makes the router of each listener.
+#[must_use]
+pub fn api(context: Context, home: Home, serving: Serving, options: HttpOptions) -> InProcessClient {
     let api = ApiState::new(context, home, serving, options, served().clone());
-    let inside = InProcessClient::new(api.clone(), handlers().with_state(api.clone()));
-    (guarded(&api, handlers(), api.in_flight.clone()), api.in_flight.clone(), inside)
+    let router = handlers().layer(from_fn_with_state((api.clone(), None), access::admit));
+    InProcessClient::new(api.clone(), router.with_state(api))
 }
 
 impl InProcessClient {
-    /// The API at one door, for proved callers. Staff and monitoring have places of their own, so that a crowd of buyers does
+    /// The API at one door. Staff and monitoring have places of their own, so that a crowd of buyers does
     /// not lock them out.
     pub fn door(&self, door: Door) -> Router {
         let api = &self.state;
         let in_flight = match door {
             Door::Operator | Door::Metrics => InFlight::new(api.options.requests_in_flight_max),
-            Door::Public | Door::Sp | Door::Forwarded => api.in_flight.clone(),
+            Door::Public | Door::Sp | Door::Forwarded | Door::Development => api.in_flight.clone(),
         };
         guarded(api, handlers().layer(from_fn_with_state((api.clone(), Some(door)), access::admit)), in_flight)
     }
 
-    /// The same client, held to the table of acts.
+    /// The counter of requests in flight, except those of staff and monitoring at their own listeners.
     #[must_use]
-    pub fn with_access_control(&self) -> Self {
-        let router = handlers().layer(from_fn_with_state((self.state.clone(), None), access::admit));
-        Self::new(self.state.clone(), router.with_state(self.state.clone()))
+    pub fn in_flight(&self) -> InFlight {
+        self.state.in_flight.clone()
     }
 }
 

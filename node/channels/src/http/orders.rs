@@ -271,14 +271,7 @@ pub(crate) struct ReversalAsk<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, max_length = 200, example = "the bus was cancelled")]
     reason: Str<'a>,
-    /// Party that asks: `customer_service` (when not given) or `sp`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "customer_service")]
-    asked_by: Option<Str<'a>>,
 }
-
-const REVERSAL_ASKERS: [(&str, ReversalReason); 2] =
-    [("customer_service", ReversalReason::Requested), ("sp", ReversalReason::SpAsked)];
 
 /// Reverse an order (冲正).
 ///
@@ -293,8 +286,7 @@ pub(crate) async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> An
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);
     let ask: ReversalAsk<'_> = call.json()?;
     let note = text::text("reason", ask.reason.as_str(), text::REASON_CHARS_MAX)?;
-    let reason = (ask.asked_by.as_ref())
-        .map_or(Ok(ReversalReason::Requested), |who| field::choice("asked_by", who.as_str(), &REVERSAL_ASKERS))?;
+    let reason = if call.staff()?.sp.is_some() { ReversalReason::SpAsked } else { ReversalReason::Requested };
     if let Some(elsewhere) = api.elsewhere(id.province()) {
         return api.pass_on(&call, elsewhere).await;
     }
@@ -389,10 +381,14 @@ pub(crate) async fn deliver(State(api): State<ApiState>, call: ApiRequest) -> An
     if let Some(elsewhere) = api.elsewhere(id.province()) {
         return api.pass_on(&call, elsewhere).await;
     }
+    // The command skips unknown orders, so it would wait for an approval in vain.
+    let is_known = api.context.replica.read_linearizable_about(id, |state| state.order(id).is_some()).await;
+    if !is_known.map_err(RequestError::from)? {
+        return Err(Problem::refused(Refusal::OrderNotFound).of_path());
+    }
     let answers = vec![(id, accepted)];
     let reply =
         api.propose(call.request(key, &ask), Verb::RecordDeliveries(command::RecordDeliveries { answers })).await?;
-    // An unknown order is no fault among many answers, but here it was asked for by name.
     api.order_changed(&reply, id).await
 }
 

@@ -87,7 +87,7 @@ pub(crate) async fn issue(State(api): State<ApiState>, call: ApiRequest) -> Answ
     let safe = api.context.pins.as_ref().ok_or_else(|| Problem::edge(EdgeCode::VaultClosed))?;
     let reply = api.home.issue_code(call.request(key, &ask), safe, issue).await.map_err(of_path)?;
     let Outcome::PaymentCode(view) = &reply.outcome else { return Err(unexpected(&reply)) };
-    if reply.replayed && api.context.settings.door.callers != mpss_config::Callers::Loopback {
+    if reply.replayed {
         // A first answer is given again whatever the password, and this one is money: a guessed request id must not be enough.
         let owner =
             api.context.replica.read_at(reply.index, |state| state.account(account).map(|row| row.msisdn)).await;

@@ -6,7 +6,7 @@ use mpss_core::amount::Yuan;
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::products::{Application, Product, ProductStatus, Terms, UNNAMED_UPLOADER};
+use mpss_domain::products::{Application, Product, ProductStatus, Terms};
 use mpss_domain::{LogTime, Outcome, ProductId, ProvinceId, Refusal, Scope, SpId, Verb, command};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -69,10 +69,6 @@ pub(crate) struct UploadAsk<'a> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 1, maximum = 86_400_000, example = 60_000)]
     delivery_deadline_ms: Option<u32>,
-    /// The uploader; must not review it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, max_length = 64, example = "alice")]
-    uploaded_by: Option<Str<'a>>,
 }
 
 const APPLICATIONS: [(&str, Application); 6] = {
@@ -94,7 +90,7 @@ const SCOPES: [(&str, Scope); 3] = [
 ];
 
 impl UploadAsk<'_> {
-    /// A product from one line of a file. The uploader is given beside the file. Who uploads is said beside the file.
+    /// A product from one line of a file.
     pub(super) fn of_line(
         sp_id: &str,
         title: &str,
@@ -110,29 +106,23 @@ impl UploadAsk<'_> {
             scope: Str::shown(&scope),
             price: Str::shown(&price),
             delivery_deadline_ms,
-            uploaded_by: None,
         }
     }
 
-    /// The terms, and who uploads.
-    pub(super) fn understand(&self) -> Result<(Terms, String), Problem> {
+    /// Validates the terms.
+    pub(super) fn understand(&self) -> Result<Terms, Problem> {
         let application = field::choice("application", self.application.as_str(), &APPLICATIONS)?;
         let deadline = (self.delivery_deadline_ms)
             .map(|ms| field::within("delivery_deadline_ms", ms, 1..=DELIVERY_DEADLINE_MS_MAX))
             .transpose()?;
-        let terms = Terms {
+        Ok(Terms {
             sp: field::id("sp_id", self.sp_id.as_str())?,
             title: text::text("title", self.title.as_str(), text::TITLE_CHARS_MAX)?,
             application,
             scope: field::choice("scope", self.scope.as_str(), &SCOPES)?,
             price: amount("price", self.price.as_str())?,
             delivery_deadline_ms: deadline.unwrap_or(application.default_delivery_deadline_ms()),
-        };
-        let by = self
-            .uploaded_by
-            .as_ref()
-            .map_or(Ok(UNNAMED_UPLOADER.to_owned()), |by| text::person("uploaded_by", by.as_str()))?;
-        Ok((terms, by))
+        })
     }
 }
 
@@ -219,9 +209,8 @@ impl<'a> ProductBody<'a> {
 }
 
 /// Has a product recorded whose uploader is known.
-pub(super) async fn record(api: &ApiState, request: CallerRequest, ask: &UploadAsk<'_>, by: Option<String>) -> Answer {
-    let (terms, named) = ask.understand()?;
-    let by = by.unwrap_or(named);
+pub(super) async fn record(api: &ApiState, request: CallerRequest, ask: &UploadAsk<'_>, by: String) -> Answer {
+    let terms = ask.understand()?;
     let verb = Verb::UploadProduct(command::UploadProduct {
         target: command::UploadTarget::New,
         terms: terms.clone(),
@@ -244,11 +233,11 @@ pub(super) async fn record(api: &ApiState, request: CallerRequest, ask: &UploadA
 pub(crate) async fn upload(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;
     let ask: UploadAsk<'_> = call.json()?;
-    let (terms, _) = ask.understand()?;
+    let terms = ask.understand()?;
     if let Some(elsewhere) = api.elsewhere(terms.sp.province()) {
         return api.pass_on(&call, elsewhere).await;
     }
-    record(&api, call.request(key, &ask), &ask, None).await
+    record(&api, call.request(key, &ask), &ask, call.staff_name()?).await
 }
 
 /// Change a product.
@@ -264,7 +253,7 @@ pub(crate) async fn upload(State(api): State<ApiState>, call: ApiRequest) -> Ans
 pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, id): (_, ProductId) = (call.key()?, call.id()?);
     let ask: UploadAsk<'_> = call.json()?;
-    let (terms, by) = ask.understand()?;
+    let (terms, by) = (ask.understand()?, call.staff_name()?);
     if let Some(elsewhere) = api.elsewhere(id.province()) {
         return api.pass_on(&call, elsewhere).await;
     }
@@ -368,10 +357,6 @@ pub(crate) struct ReviewAsk<'a> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, max_length = 200)]
     reason: Option<Str<'a>>,
-    /// The reviewer; not whoever uploaded it. Required when the uploader is named.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, max_length = 64, example = "bob")]
-    reviewed_by: Option<Str<'a>>,
 }
 
 /// A product that moved on.
@@ -405,8 +390,7 @@ pub(crate) async fn review(State(api): State<ApiState>, call: ApiRequest) -> Ans
         (false, Some(reason)) => Some(reason),
         (false, None) => return Err(Problem::field(EdgeCode::MissingField, "reason", "required to reject")),
     };
-    let by =
-        ask.reviewed_by.as_ref().map(|by| text::person("reviewed_by", by.as_str())).transpose()?.unwrap_or_default();
+    let by = call.staff_name()?;
     let status = if approve { ProductStatus::Approved.name() } else { "rejected" };
     let request = call.request(key, &ask);
     step(&api, &call, request, product, Verb::ReviewProduct(command::ReviewProduct { product, rejected, by }), status)

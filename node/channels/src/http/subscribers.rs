@@ -17,7 +17,7 @@ use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::field::{self, Shown};
 use crate::intake::json::Str;
-use crate::intake::{EdgeCode, Problem, text};
+use crate::intake::{EdgeCode, Problem};
 
 pub(super) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new().routes(routes!(show)).routes(routes!(record_tier))
@@ -108,10 +108,6 @@ pub(crate) struct TierAsk<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, example = "full")]
     tier: Str<'a>,
-    /// Name of the person who has checked the documents, as the operator knows it.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "counter-7")]
-    checked_by: Str<'a>,
 }
 
 /// The tier of a subscriber.
@@ -142,7 +138,7 @@ pub(crate) async fn record_tier(State(api): State<ApiState>, call: ApiRequest) -
     let ask: TierAsk<'_> = call.json()?;
     let tiers = Tier::ALL.map(|tier| (tier.name(), tier));
     let tier = field::choice("tier", ask.tier.as_str(), &tiers)?;
-    let checked_by = text::person("checked_by", ask.checked_by.as_str())?;
+    let checked_by = call.staff_name()?;
     if let Some(elsewhere) = api.home_elsewhere(msisdn)? {
         return api.pass_on(&call, elsewhere).await;
     }

@@ -27,7 +27,7 @@ use crate::http::api_state::{ApiParts, ApiState};
 use crate::intake::amount::amount;
 use crate::intake::field::{self, Shown};
 use crate::intake::json::{Secret, Str};
-use crate::intake::{EdgeCode, Problem, text};
+use crate::intake::{EdgeCode, Problem};
 
 pub(super) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new().routes(routes!(make)).routes(routes!(show))
@@ -36,7 +36,7 @@ pub(super) fn routes() -> OpenApiRouter<ApiState> {
 /// A top-up.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = TopUpAccount, example = json!({ "method": "cash", "amount": "100.00", "agent_id": "agent-17" }))]
+#[schema(as = TopUpAccount, example = json!({ "method": "cash", "amount": "100.00" }))]
 pub(crate) struct TopUpAsk<'a> {
     /// Payment method: `cash`, `recharge_card`, or `bank_card` for the subscriber's own bank account.
     #[serde(borrow)]
@@ -51,10 +51,6 @@ pub(crate) struct TopUpAsk<'a> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = Password, pattern = "^[0-9]{8,32}$")]
     pub(super) card_pin: Option<Secret<'a>>,
-    /// The agent who took the cash; required for cash.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "agent-17")]
-    pub(super) agent_id: Option<Str<'a>>,
     /// The payment password; required for a bank card.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = Password, pattern = "^[0-9]{6}$")]
@@ -67,7 +63,6 @@ impl TopUpAsk<'_> {
         let given = [
             ("amount", self.amount.is_some()),
             ("card_pin", self.card_pin.is_some()),
-            ("agent_id", self.agent_id.is_some()),
             ("payment_password", self.payment_password.is_some()),
         ];
         match given.into_iter().find(|(field, given)| *given && !fields.contains(field)) {
@@ -282,12 +277,10 @@ pub(crate) async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let (key, account): (_, AccountId) = (call.key()?, call.id()?);
     let ask: TopUpAsk<'_> = call.json()?;
     let money = ask.amount.as_ref().map(|text| amount("amount", text.as_str())).transpose()?;
-    let agent = ask.agent_id.as_ref().map(|agent| text::code("agent_id", agent.as_str())).transpose()?;
-    api.check_agent(&call, ("agent_id", agent.as_deref()), account.province())?;
     let paid = match field::choice("method", ask.method.as_str(), &METHODS)? {
         Method::Cash => {
-            ask.only(&["amount", "agent_id"], IN_CASH)?;
-            Paid::Cash(needed("amount", money, IN_CASH)?, needed("agent_id", agent, IN_CASH)?)
+            ask.only(&["amount"], IN_CASH)?;
+            Paid::Cash(needed("amount", money, IN_CASH)?, api.cash_agent(&call, account.province())?)
         }
         Method::RechargeCard => Paid::RechargeCard(recharge::card_of(&ask)?),
         Method::BankCard => {

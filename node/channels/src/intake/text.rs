@@ -1,8 +1,6 @@
 //! Texts that people will read: names, titles, reasons. They end up on screens, in SMS and in
 //! statements, so nothing in them may hide, reorder or pile up what is shown.
 
-use icu_normalizer::ComposingNormalizerBorrowed;
-
 use super::{EdgeCode, Problem};
 
 /// Combining marks on one character at most; real writing needs two or three.
@@ -41,16 +39,6 @@ pub(crate) fn text(field: &'static str, value: &str, chars_max: usize) -> Result
 /// and `-_.:@`, or any text that may be read.
 pub(crate) fn code(field: &'static str, value: &str) -> Result<String, Problem> {
     text(field, value, CODE_CHARS_MAX)
-}
-
-/// The name of a person at work. Who enters something must not approve it, so one name has one spelling: letters that only
-/// look different (full-width, composed) are the same, and so are small and capital letters outside ASCII; inside it the
-/// rules compare them so.
-pub(crate) fn person(field: &'static str, value: &str) -> Result<String, Problem> {
-    let name = ComposingNormalizerBorrowed::new_nfkc().normalize(&code(field, value)?).into_owned();
-    let name = name.split_whitespace().collect::<Vec<_>>().join(" ");
-    let folded = |letter: char| if letter.is_ascii() { letter.to_string() } else { letter.to_lowercase().to_string() };
-    text(field, &name.chars().map(folded).collect::<String>(), CODE_CHARS_MAX)
 }
 
 /// Characters of a short code at most.
@@ -183,25 +171,6 @@ mod tests {
         ] {
             let problem = url("notice_url", value).expect_err(value);
             assert_eq!((problem.code(), problem.field_name()), ("invalid_url", Some("notice_url")), "{value}");
-        }
-    }
-
-    #[test]
-    fn a_person_has_one_name_however_it_is_typed() {
-        for (typed, name) in [
-            ("hua", "hua"),
-            ("Hua", "Hua"),
-            ("ｈｕａ", "hua"),
-            ("陈静", "陈静"),
-            ("hua\u{a0}li", "hua li"),
-            ("hua  li", "hua li"),
-            ("ÉMILE", "éMILE"),
-            ("E\u{301}MILE", "éMILE"),
-        ] {
-            assert_eq!(person("by", typed).ok().as_deref(), Some(name), "{typed}");
-        }
-        for wrong in ["", " ", "\u{3000}", "a\nb"] {
-            assert_eq!(person("by", wrong).expect_err(wrong).field_name(), Some("by"), "{wrong:?}");
         }
     }
 }

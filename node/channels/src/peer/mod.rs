@@ -94,8 +94,8 @@ struct PeerDoor {
     context: Context,
     home: Home,
     body_deadline: Duration,
-    /// The rate of each province, where callers are proved.
-    rates: Option<Arc<Rates>>,
+    /// The rate of each province.
+    rates: Arc<Rates>,
 }
 
 type Answer = Result<Response, Problem>;
@@ -134,8 +134,7 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         metrics: RouteMetrics::new(routes),
         deadline_header: Some(HeaderName::from_static(wire::DEADLINE_HEADER)),
     }));
-    let rates = (door.callers == mpss_config::Callers::Proved)
-        .then(|| Arc::new(Rates::new(door.province_requests_per_second, &*context.seams.random)));
+    let rates = Arc::new(Rates::new(door.province_requests_per_second, &*context.seams.random));
     let router = Router::new()
         .route(PAYMENTS, post(pay))
         .route(PAYMENT, get(fate))
@@ -193,9 +192,7 @@ impl FromRequest<PeerDoor> for Message {
         };
         let mut signature = None;
         if let Some(province) = caller.province() {
-            if let Some(rates) = &door.rates {
-                rates.admit(!u64::from(province.code()), door.context.seams.clock.monotonic())?;
-            }
+            door.rates.admit(!u64::from(province.code()), door.context.seams.clock.monotonic())?;
             signature = signature::verified(&door.context, province, &parts, &body)?;
         }
         caller.record();

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use mpss_domain::command::{Enrol, SignIn, TakeOverPerson};
+use mpss_domain::command::{Enrol, SignIn};
 use mpss_domain::staff::sign_in::SignInVerdict;
 use mpss_domain::staff::{Actor, Factors, Name, Rights, SecretDigest};
 use mpss_domain::{LogTime, Refusal, Reply, State, Verb};
@@ -17,6 +17,8 @@ use crate::caller::{Caller, CallerRequest};
 use crate::context::Context;
 use crate::request_error::{RequestError, accepted};
 
+pub(crate) mod approved;
+pub mod built_in;
 pub mod checkpoints;
 mod notes;
 mod session;
@@ -172,22 +174,17 @@ impl Staff {
         Ok((name, self.propose(Verb::SignIn(Box::new(attempt))).await?))
     }
 
-    /// An invitation for somebody of `[portal_people]` who has shown their old password; `None` for everybody else.
+    /// Signs in a built-in user without credentials.
     ///
     /// # Errors
-    /// Those of a proposal.
-    pub async fn take_over(&self, name: Name, password: &str) -> Result<Option<String>, RequestError> {
-        let known = self.context.settings.portal_people.get(&name.to_string());
-        let Some(person) = known.filter(|_| self.context.replica.read(|state| state.may_move_over(name))) else {
-            return Ok(None);
-        };
-        let (password, hash) = (Zeroizing::new(password.to_owned()), person.password_hash.clone());
-        if !self.hashed(move || long_password::is_right(&password, &hash)).await? {
-            return Ok(None);
+    /// [`Refusal::SignInRefused`] in production mode and for any other user; those of a proposal.
+    pub async fn sign_in_built_in(&self, name: &str, address: &str) -> Result<(Name, Reply), RequestError> {
+        if !self.context.settings.auth.is_development() || built_in::USERS.iter().all(|user| user.name != name) {
+            return Err(RequestError::refused(Refusal::SignInRefused));
         }
-        let secret = draw::<20>(&*self.context.seams.random);
-        let ask = TakeOverPerson { name, sp: person.sp_id(), invitation: digest(&secret) };
-        self.propose(Verb::TakeOverPerson(Box::new(ask))).await.map(|_| Some(secret))
+        let name = built_in::name(name);
+        let account = self.context.replica.read_linearizable(|state| state.person(name)?.grant.company_account.clone());
+        self.sign_in_by_company(account.await?.as_deref(), address).await
     }
 
     async fn propose(&self, verb: Verb) -> Result<Reply, RequestError> {
@@ -195,13 +192,7 @@ impl Staff {
     }
 
     /// Runs argon2id on a thread of its own, few at a time.
-    ///
-    /// # Errors
-    /// [`RequestError::Unavailable`] while the node stops.
-    pub async fn hashed<R: Send + 'static>(
-        &self,
-        work: impl FnOnce() -> R + Send + 'static,
-    ) -> Result<R, RequestError> {
+    async fn hashed<R: Send + 'static>(&self, work: impl FnOnce() -> R + Send + 'static) -> Result<R, RequestError> {
         let place = self.hashing.clone().acquire_owned().await;
         self.context.on_thread("password", move || (work(), place).0).await
     }

@@ -221,7 +221,7 @@ async fn one_try(
     Ok((answer.status, orders_of(answer.body).take(purchases).collect()))
 }
 
-/// Looks every order up, as any caller can; returns how many are not there and paid.
+/// Looks every order up, as an auditor; returns how many are not there and paid.
 pub(super) async fn missing(doors: &[SocketAddr], connections: u32, orders: &[[u8; ID_BYTES]]) -> std::io::Result<u64> {
     let share = orders.len().div_ceil(connections as usize).max(1);
     let looks = orders.chunks(share).enumerate().map(|(number, orders)| async move {
@@ -230,7 +230,8 @@ pub(super) async fn missing(doors: &[SocketAddr], connections: u32, orders: &[[u
         let mut missing = 0;
         for order in orders {
             let id = std::str::from_utf8(order).unwrap_or_default();
-            let request = format!("GET /v1/orders/{id} HTTP/1.1\r\nhost: {door}\r\n\r\n");
+            let request =
+                format!("GET /v1/orders/{id} HTTP/1.1\r\nhost: {door}\r\nauthorization: Bearer dev-auditor\r\n\r\n");
             let answer = connection.ask(request.as_bytes()).await?;
             let is_there =
                 answer.status == 200 && orders_of(answer.body).next().as_ref() == Some(order) && is_paid(answer.body);

@@ -45,11 +45,10 @@ pub(super) async fn open_for(province: &Province, count: u32, scope: &str) -> Re
         let sp = sp.text("sp_id").to_owned();
         let product = json!({
             "sp_id": sp, "title": "bench", "application": "pay_per_use", "scope": scope,
-            "price": yuan(PRICE), "delivery_deadline_ms": DELIVERY_DEADLINE_MS, "uploaded_by": "uploader",
+            "price": yuan(PRICE), "delivery_deadline_ms": DELIVERY_DEADLINE_MS,
         });
         let product = must("/v1/products", product).await?.text("product_id").to_owned();
-        must(&format!("/v1/products/{product}/review"), json!({ "decision": "approve", "reviewed_by": "reviewer" }))
-            .await?;
+        must(&format!("/v1/products/{product}/review"), json!({ "decision": "approve" })).await?;
         must(&format!("/v1/products/{product}/publish"), json!({})).await?;
         let id = product.as_bytes().try_into();
         shop.products.push(id.map_err(|_| Failure::start(format!("{product:?} is no product id")))?);

@@ -265,7 +265,7 @@ impl Run {
 
     async fn cancel(&mut self) -> Passed {
         let order = self.own_order().await?;
-        let body = json!({ "reason": "conformance", "asked_by": "customer_service" });
+        let body = json!({ "reason": "conformance" });
         let answer = self.client.post(&format!("/v1/orders/{order}/reversal"), &body).await?;
         if !answer.is_done() {
             return Err(Failure::start(format!("a reversal in the sandbox: {}", answer.told())).into());

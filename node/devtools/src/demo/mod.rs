@@ -114,7 +114,7 @@ async fn demo(arguments: &DemoArguments, folder: &std::path::Path, printer: &mut
     let once = arguments.once || arguments.breakage.is_some() && arguments.ready_file.is_none();
     if !once {
         // The scripted day has SPs of its own, and nobody who looks at pages.
-        nation.admit_portal_sp(&settings).await?;
+        nation.admit_portal_sp().await?;
     }
     if once || arguments.ready_file.is_some() {
         introduce(&nation, printer, begun.elapsed());
@@ -198,10 +198,6 @@ fn introduce(nation: &Nation, printer: &mut Printer, took: Duration) {
         let urls = nation.map().portals(province).join("  ");
         printer.line(format!("  {} {province}  {urls}", crate::command_line::pad("门户", 8)));
     }
-    for (name, password, province) in nation.map().people() {
-        let place = province.map_or_else(String::new, |code| format!(" ({code:02})"));
-        printer.line(format!("  {} {name}{place}  {password}", crate::command_line::pad("门户用户", 8)));
-    }
     for (name, url) in nation.simulators() {
         printer.line(format!(
             "  {}  {}  {url}",
@@ -221,15 +217,16 @@ fn invite(nation: &Nation, printer: &mut Printer) {
     printer.heading("Try it");
     printer.line(format!("  curl {door}/v1/number-plan/{number}"));
     printer.line(format!(
-        "  curl {door}/v1/accounts -H 'idempotency-key: first' -H 'content-type: application/json' \\\n    \
-         -d '{{\"msisdn\": \"{number}\", \"kind\": \"virtual\", \"payment_password\": \"{}\"}}'",
+        "  curl {door}/v1/accounts -H 'authorization: Bearer dev-channel' -H 'idempotency-key: first' \\\n    \
+         -H 'content-type: application/json' -d '{{\"msisdn\": \"{number}\", \"kind\": \"virtual\", \"payment_password\": \"{}\"}}'",
         cast::PASSWORD
     ));
     printer.line(format!("  curl {sms}/simulator/sms/{number}"));
     printer.line(format!(
         "  curl {sms}/simulator/sms/{number}/words -H 'content-type: application/json' -d '{{\"text\": \"YE\"}}'"
     ));
-    printer.line(format!("  curl {door}/v1/cluster"));
+    printer.line(format!("  curl {door}/v1/cluster -H 'authorization: Bearer dev-operator'"));
+    printer.line(format!("  {door}/operator in a browser, to sign in as any built-in staff user"));
     printer.line(format!("  curl {door}/openapi.json"));
     let urls = |province| nation.map().urls(province).iter().map(|url| format!(" --url {url}")).collect::<String>();
     let all: Vec<_> = nation::provinces().into_iter().map(urls).collect();

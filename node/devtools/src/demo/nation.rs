@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::StreamExt;
+use mpss_core::staff::built_in;
 use mpss_domain::{LogTime, ProvinceId};
 use mpss_gateways::bank::wire::Wire;
 use mpss_runtime::Clock;
@@ -143,7 +144,6 @@ impl Nation {
             "cdr_folders": self.folders(|settings| &settings.cdr_folder),
             "inboxes": self.folders(|settings| &settings.inbox),
             "portals": self.portals(),
-            "portal_people": self.portal_people(),
             "simulators": self.simulators(),
             "door_keys": { "bank": self.map.bank_key(), "upp": self.map.upp_key(), "sms": self.map.words_key() },
         })
@@ -159,14 +159,6 @@ impl Nation {
         let of_province =
             |province: ProvinceId| (province.to_string(), self.map.of(province).map(of_node).collect::<Value>());
         provinces().into_iter().filter(|province| self.map.of(*province).next().is_some()).map(of_province).collect()
-    }
-
-    /// Portal staff accounts.
-    fn portal_people(&self) -> Vec<Value> {
-        let people = self.map.people().into_iter();
-        people.map(|(name, password, province)| {
-            json!({ "name": name, "password": password, "province": province.map(|code| format!("{code:02}")) })
-        }).collect()
     }
 
     /// The portals of the national platform and of each province, by code.
@@ -205,9 +197,8 @@ impl Nation {
         }
     }
 
-    /// Admits an SP whose person signs in to its portal, when there is none yet, and has its province's nodes take the
-    /// settings that name it, one after the other.
-    pub(crate) async fn admit_portal_sp(&mut self, settings: &[&str]) -> Result<(), Failure> {
+    /// Admits the SP of the built-in SP user, unless that was done in an earlier run.
+    pub(crate) async fn admit_portal_sp(&mut self) -> Result<(), Failure> {
         if self.map.portal_sp().is_some() {
             return Ok(());
         }
@@ -218,16 +209,13 @@ impl Nation {
         if !answer.is_done() {
             return Err(Failure::start(format!("the portal's SP is not admitted: {}", answer.told())));
         }
+        let failed = |why: String| Failure::start(format!("the SP's user was not added: {why}"));
+        let node = self.map.of(province).find_map(|place| self.context(place));
+        let node = node.ok_or_else(|| failed("no node runs".to_owned()))?;
+        let sp = answer.text("sp_id").parse().map_err(|_| failed(answer.told()))?;
+        built_in::add_sp_user(&node, sp).await.map_err(|error| failed(error.to_string()))?;
         self.map.set_portal_sp(answer.text("sp_id"));
-        self.map.save(&self.folder)?;
-        for place in self.map.of(province).cloned().collect::<Vec<_>>() {
-            let outside = self.map.outside_settings(&place);
-            let all: Vec<_> = settings.iter().copied().chain(outside.iter().map(String::as_str)).collect();
-            self.map.write_settings(&self.folder, &place, &all)?;
-            self.kill(&place);
-            self.restart(&caller, &place).await?;
-        }
-        Ok(())
+        self.map.save(&self.folder)
     }
 
     /// The replica that leads a province, as the nodes themselves say.

@@ -32,12 +32,11 @@ pub(crate) async fn enter(caller: &Caller, nodes: &[String], sp: &str) -> Result
 }
 
 /// Requests a change as one staff user and approves it as another.
-async fn change(caller: &Caller, nodes: &[String], path: &str, mut body: Value) -> Result<Answer, Failure> {
-    body["by"] = json!("finance-1");
+async fn change(caller: &Caller, nodes: &[String], path: &str, body: Value) -> Result<Answer, Failure> {
     let requested = caller.replace(nodes, path, &body).await?;
     if !requested.is_done() {
         return Ok(requested);
     }
-    let approval = json!({ "decision": "approve", "by": "finance-2" });
+    let approval = json!({ "decision": "approve" });
     caller.post(nodes, &format!("{path}/approval"), &approval).await
 }

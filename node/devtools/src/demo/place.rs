@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 
+use mpss_channels::http::development::UNLIMITED_CALLERS;
 use mpss_domain::ProvinceId;
 pub(crate) use mpss_node::command_line::secret_files::{pepper, write_private};
 use mpss_runtime::Random;
@@ -110,13 +111,7 @@ const MAP_FILE: &str = "nation.json";
 pub(crate) const NO_TLS: &str = "tls.dir = \"\"";
 /// The secret that the bank signs with.
 const BANK_DOOR: &str = "bank-door";
-/// Portal name of each province's reviewer.
-const REVIEWER: &str = "reviewer";
-/// Portal names of each province's two people in finance: one makes, the other checks.
-const FINANCE: [&str; 2] = ["maker", "checker"];
-/// Portal name of the SP's user, and the province of the SP.
-const SP_PERSON: &str = "seller";
-/// The province of that SP.
+/// The province of the built-in SP user's SP.
 pub(crate) const SP_PROVINCE: u8 = 44;
 /// That SP.
 const PORTAL_SP: &str = "portal-sp";
@@ -220,24 +215,8 @@ impl Map {
         for name in provinces.chain([BANK_DOOR, UPP_DOOR, WORDS_DOOR].map(str::to_owned)).collect::<Vec<_>>() {
             self.secrets.entry(name).or_insert_with(pepper);
         }
-        for person in [REVIEWER, SP_PERSON].into_iter().chain(FINANCE) {
-            if !self.secrets.contains_key(person) {
-                let mut password = pepper();
-                password.truncate(20);
-                self.secrets.insert(format!("{person}-hash"), mpss_secrets::long_password::hash(&password, &OsRandom));
-                self.secrets.insert(person.to_owned(), password);
-            }
-        }
         self.save(folder)?;
         Ok(self)
-    }
-
-    /// Who signs in to the portals by name: name, password, and in which province (`None`: in each).
-    pub(crate) fn people(&self) -> Vec<(&'static str, &str, Option<u8>)> {
-        let person = |name, place| Some((name, self.secrets.get(name)?.as_str(), place));
-        let sp = self.portal_sp().and_then(|_| person(SP_PERSON, Some(SP_PROVINCE)));
-        let finance = FINANCE.into_iter().filter_map(|name| person(name, None));
-        person(REVIEWER, None).into_iter().chain(sp).chain(finance).collect()
     }
 
     /// The SP whose person signs in, once it is admitted.
@@ -248,21 +227,6 @@ impl Map {
     /// Notes which SP that is.
     pub(crate) fn set_portal_sp(&mut self, sp: &str) {
         self.secrets.insert(PORTAL_SP.to_owned(), sp.to_owned());
-    }
-
-    /// The settings by which people sign in at `place`.
-    fn people_settings(&self, place: &Place) -> Vec<String> {
-        let person = |name: &str, role: &str, sp: &str| {
-            let hash = &self.secrets[&format!("{name}-hash")];
-            [("password_hash", hash.as_str()), ("role", role), ("sp", sp)]
-                .map(|(key, value)| format!("portal_people.{name}.{key} = \"{value}\""))
-        };
-        let mut lines = person(REVIEWER, "reviewer", "").to_vec();
-        lines.extend(FINANCE.into_iter().flat_map(|name| person(name, "finance", "")));
-        if let Some(sp) = self.portal_sp().filter(|_| place.province == SP_PROVINCE) {
-            lines.extend(person(SP_PERSON, "sp", sp));
-        }
-        lines
     }
 
     /// HMAC key of the bank's requests, in hex.
@@ -296,8 +260,6 @@ impl Map {
             format!("upp.door_key = \"{}\"", self.upp_key()),
             format!("upp.notice_url = \"http://{upp}/upp/v1/notices\""),
             format!("upp.account_url = \"http://{upp}\""),
-            // Nobody but this machine reaches the demo, without TLS.
-            "portal.cookie_secure = false".to_owned(),
             format!("portal.listen = \"{}\"", place.portal.map_or_else(String::new, |address| address.to_string())),
             format!("portal.session_key = \"{}\"", secret(format!("portal-{code}"))),
             format!("vault.key = \"{}\"", secret(format!("vault-{code}"))),
@@ -305,7 +267,6 @@ impl Map {
             format!("seal.keys.1 = \"{}\"", secret(format!("seal-{code}"))),
         ];
         lines.extend(self.recharge.map(|recharge| format!("recharge.url = \"http://{recharge}\"")));
-        lines.extend(self.people_settings(place));
         lines
     }
 
@@ -364,7 +325,9 @@ impl Map {
             line(format!("listen.sp = \"{sp}\"\nlisten.operator = \"{operator}\"\nlisten.metrics = \"{metrics}\""));
             line(format!("audit.key = \"{}\"", self.secrets[&format!("audit-{}", place.province)]));
         } else {
-            line("door.callers = \"loopback\"".to_owned());
+            line("auth.mode = \"development\"".to_owned());
+            let is_set = |limit: &&str| more.iter().any(|set| set.split([' ', '=']).next() == limit.split(' ').next());
+            UNLIMITED_CALLERS.into_iter().filter(|limit| !is_set(limit)).for_each(|limit| line(limit.to_owned()));
         }
         let has_tls = !more.contains(&NO_TLS);
         if has_tls {

@@ -5,14 +5,14 @@ use std::path::Path;
 use mpss_core::context::Context;
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_core::staff::Staff;
+use mpss_core::staff::built_in::{AGENT, CHANNEL, USERS, name as named};
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::settlement::PayoutAccount;
 use mpss_domain::accounting::terms::AccountingPolicy;
 use mpss_domain::command::SetPayoutAccount;
-use mpss_domain::command::{AdmitSp, ChangePerson, MakeToken, RecoverPerson};
+use mpss_domain::command::{AdmitSp, MakeToken};
 use mpss_domain::sps::admission::SettlementAccount;
-use mpss_domain::staff::people::PersonChange;
-use mpss_domain::staff::{Grant, Holder, Name, Role};
+use mpss_domain::staff::{Grant, Holder, Role};
 use mpss_domain::{Command, Money, Outcome, Verb};
 use mpss_runtime::real::OsRandom;
 use mpss_secrets::staff_keys::{digest, draw, draw_token};
@@ -25,23 +25,6 @@ use crate::command_line::{Failure, Printer, ready_file};
 
 /// The SP that the people of an SP belong to.
 const SP_NAME: &str = "珠江商户";
-
-/// Two of each role that approves its own kind; the security officers come first, as in a real province.
-const PEOPLE: [(&str, Role); 13] = [
-    ("an", Role::Security),
-    ("bao", Role::Security),
-    ("mei", Role::Service1),
-    ("chen", Role::Service2),
-    ("wei", Role::Operator),
-    ("yun", Role::Operator),
-    ("hua", Role::Reviewer),
-    ("lin", Role::Reviewer),
-    ("cai", Role::Finance),
-    ("jin", Role::Finance),
-    ("shen", Role::Auditor),
-    ("zhu", Role::Sp),
-    ("guo", Role::National),
-];
 
 /// Enters the people, and writes their credentials and the doors to the ready file.
 pub(super) async fn open(nation: &Nation, file: &Path, printer: &mut Printer) -> Result<(), Failure> {
@@ -78,7 +61,6 @@ pub(super) async fn open(nation: &Nation, file: &Path, printer: &mut Printer) ->
 
 async fn staff(context: &Context, sps: &str) -> Result<(Value, Value), RequestError> {
     let propose = async |verb| accepted(context.replica.propose(Command::internal(verb)).await?);
-    let named = |name: &str| name.parse::<Name>().expect("names of the demo are short");
     let sp = AdmitSp { name: SP_NAME.to_owned(), notice_url: format!("{sps}/sps/portal/notices") };
     let Outcome::Sp(sp) = propose(Verb::AdmitSp(sp)).await?.outcome else { return Err(RequestError::Unknown) };
     if let Some(safe) = context.pins.as_ref() {
@@ -98,27 +80,20 @@ async fn staff(context: &Context, sps: &str) -> Result<(Value, Value), RequestEr
         }
     }
     let (mut people, mut tokens, staff) = (json!({}), json!({}), Staff::new(context.clone()));
-    for (text, role) in PEOPLE.into_iter().filter(|(_, role)| *role != Role::National || context.province.is_national())
-    {
-        let [link, password, totp, salt] = std::array::from_fn(|_| draw::<20>(&OsRandom));
-        let (name, invitation, sp) = (named(text), digest(&link), Some(sp).filter(|_| role == Role::Sp));
-        let verb = if role == Role::Security {
-            let salt = u128::from_be_bytes(std::array::from_fn(|place| digest(&salt)[place]));
-            Verb::RecoverPerson(Box::new(RecoverPerson { name, node: context.number, invitation, salt }))
-        } else {
-            let grant =
-                Grant { roles: vec![role], sp, msisdn: None, company_account: Some(format!("{text}@example.com")) };
-            Verb::ChangePerson(Box::new(ChangePerson { name, change: PersonChange::Add(grant, invitation) }))
-        };
-        propose(verb).await?;
+    for user in USERS.into_iter().filter(|user| user.role != Role::National || context.province.is_national()) {
+        let [link, password, totp] = std::array::from_fn(|_| draw::<20>(&OsRandom));
+        let (text, role) = (user.name, user.role);
+        let (name, sp) = (named(text), Some(sp).filter(|_| role == Role::Sp));
+        let grant = Grant { roles: vec![role], sp, msisdn: None, company_account: Some(format!("{text}@example.com")) };
+        propose(user.add(context, grant, digest(&link), role == Role::Security)).await?;
         let codes = staff.enrol(name, &link, &password, &totp).await?;
         people[text] = json!({
             "password": password, "totp": totp, "recovery_codes": codes, "roles": [role.name()], "sp_id": sp.map(|sp| sp.to_string()),
         });
     }
     for (name, holder) in [
-        ("app", Holder::Channel { cash_a_day: Money::ZERO }),
-        ("counter", Holder::Channel { cash_a_day: Money::yuan(5_000) }),
+        (CHANNEL.name, Holder::Channel { cash_a_day: CHANNEL.daily_cash }),
+        (AGENT.name, Holder::Channel { cash_a_day: Money::yuan(5_000) }),
         ("nightly", Holder::Script { maker: named("shen"), roles: vec![Role::Auditor] }),
     ] {
         let token = draw_token(context.province, &OsRandom);

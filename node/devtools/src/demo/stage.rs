@@ -285,7 +285,7 @@ impl<'p> Stage<'p> {
         let wallet = Wallet { account: account.clone(), home: person.home, balance: 0, texts: 1 };
         self.wallets.insert(person.msisdn, wallet);
         let limits = (answer.text("per_payment_limit").to_owned(), answer.text("daily_limit").to_owned());
-        let body = json!({ "method": "cash", "amount": yuan(cash), "agent_id": "agent-1" });
+        let body = json!({ "method": "cash", "amount": yuan(cash) });
         let topped = self.caller.post(&doors, &format!("/v1/accounts/{account}/top-ups"), &body).await?;
         let took = answer.took + topped.took;
         if self.must(&who, "tops up", topped).is_some() {
@@ -294,6 +294,16 @@ impl<'p> Stage<'p> {
             self.good(&who, &what, Some(cash), took);
         }
         Ok(())
+    }
+
+    /// Signs a subscriber in and returns a client with the session.
+    pub(crate) async fn session_of(&self, person: &Person) -> Result<Caller, Failure> {
+        let body = json!({ "msisdn": person.msisdn.to_string(), "payment_password": PASSWORD });
+        let session = self.caller.post(&self.doors(person.home), "/v1/sessions", &body).await?;
+        if !session.is_done() {
+            return Err(Failure::check(format!("{} cannot sign in: {}", person.name, session.told())));
+        }
+        Ok(self.caller.with_token(session.text("token")))
     }
 
     /// Tries a purchase.

@@ -65,10 +65,10 @@ pub(super) async fn play_in(caller: &Caller, nodes: &[String], url: &str) -> Res
     let key_id = done(&format!("/v1/sps/{sp}/keys"), key).await?.text("signature_key_id").to_owned();
     let product = json!({
         "sp_id": sp, "title": "沙箱商品", "application": "pay_per_use", "scope": "local", "price": PRICE,
-        "delivery_deadline_ms": DELIVERY_MS, "uploaded_by": "sandbox",
+        "delivery_deadline_ms": DELIVERY_MS,
     });
     let product = done("/v1/products", product).await?.text("product_id").to_owned();
-    let review = json!({ "decision": "approve", "reviewed_by": "reviewer" });
+    let review = json!({ "decision": "approve" });
     done(&format!("/v1/products/{product}/review"), review).await?;
     done(&format!("/v1/products/{product}/publish"), json!({})).await?;
     let plan = national_plan();
@@ -81,7 +81,7 @@ pub(super) async fn play_in(caller: &Caller, nodes: &[String], url: &str) -> Res
                 "msisdn": msisdn, "kind": "virtual", "payment_password": PASSWORD, "daily_limit": "5000.00",
             });
             let account = done("/v1/accounts", account).await?.text("account_id").to_owned();
-            let cash = json!({ "method": "cash", "amount": money, "agent_id": "agent-1" });
+            let cash = json!({ "method": "cash", "amount": money });
             done(&format!("/v1/accounts/{account}/top-ups"), cash).await?;
         }
         subscribers.insert(answer, those);

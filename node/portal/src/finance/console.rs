@@ -120,8 +120,7 @@ impl<'a> Console<'a> {
     }
 
     /// Posts `body` to the API as the signed-in user, at most once per submitted form.
-    pub(super) async fn change<T: DeserializeOwned>(&self, path: &[&str], mut body: Value) -> Result<T, ApiProblem> {
-        body["by"] = self.name.as_str().into();
+    pub(super) async fn change<T: DeserializeOwned>(&self, path: &[&str], body: Value) -> Result<T, ApiProblem> {
         self.request.api().post(path, &self.key(path)?, Some(&body)).await
     }
 

@@ -67,6 +67,6 @@ pub(crate) async fn forward<T: DeserializeOwned>(
 ) -> Result<T, ApiProblem> {
     let file = upload.ok_or(EdgeCode::BodyIncomplete)?.into_body();
     let present = fields.iter().filter_map(|name| Some((*name, console.request.form.non_empty(name)?)));
-    let query: Vec<_> = present.chain([("by", console.name.as_str())]).collect();
+    let query: Vec<_> = present.collect();
     console.request.api().upload((path, &query), &console.key(path)?, ("text/csv", file)).await
 }

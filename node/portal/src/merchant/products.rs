@@ -93,11 +93,11 @@ fn render(request: &PageRequest, product: Option<&Product>, problem: Option<&Api
 }
 
 /// Builds the API request body from the submitted product form.
-fn terms(request: &PageRequest, sp: SpId, name: &str) -> Value {
+fn terms(request: &PageRequest, sp: SpId) -> Value {
     let [title, application, scope, price, deadline] = FIELDS.map(|name| request.form.get(name));
     let mut terms = json!({
         "sp_id": sp.to_string(), "title": title, "application": application,
-        "scope": scope, "price": price, "uploaded_by": name,
+        "scope": scope, "price": price,
     });
     if let Ok(deadline_ms) = deadline.parse::<u32>() {
         terms["delivery_deadline_ms"] = deadline_ms.into();
@@ -109,7 +109,7 @@ pub(super) async fn upload(request: PageRequest) -> PageResult {
     let (name, sp) = request.require_merchant()?;
     let done = async {
         let key = request.idempotency_key(&name)?;
-        request.api().post::<IgnoredBody>(&["products"], &key, Some(&terms(&request, sp, &name))).await
+        request.api().post::<IgnoredBody>(&["products"], &key, Some(&terms(&request, sp))).await
     };
     match done.await {
         Ok(IgnoredBody {}) => Ok(request.redirect("/sp")),
@@ -149,7 +149,7 @@ async fn submit(request: PageRequest, amends: bool) -> PageResult {
         let key = request.idempotency_key(&name)?;
         let (api, id) = (request.api(), product.product_id.as_str());
         if amends {
-            api.put::<IgnoredBody>(&["products", id], &key, Some(&terms(&request, sp, &name))).await
+            api.put::<IgnoredBody>(&["products", id], &key, Some(&terms(&request, sp))).await
         } else {
             api.post(&["products", id, "withdraw"], &key, None).await
         }

@@ -15,8 +15,7 @@ pub(crate) fn pages() -> Pages {
     vec![
         ("/", get(start), GET),
         ("/operator", get(start), GET),
-        ("/people/sign-in", get(start), GET),
-        ("/people/sign-out", post(sign_in::sign_out), POST),
+        ("/operator/sign-out", post(sign_in::sign_out), POST),
         (SIGN_IN, get(sign_in::show).post(sign_in::submit), BOTH),
         ("/operator/company", get(sso::begin), GET),
         (sso::BACK, get(sso::back), GET),

@@ -4,6 +4,7 @@ use axum::Extension;
 use axum::response::Response;
 use mpss_channels::http::ApiProblem;
 use mpss_core::request_error::RequestError;
+use mpss_core::staff::built_in::{self, USERS};
 use mpss_domain::staff::Name;
 use mpss_domain::{Refusal, Reply};
 use mpss_runtime::real::handshake::Client;
@@ -35,22 +36,32 @@ pub(super) fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> Res
         let label = request.t("使用企业账号登录", "Sign in with your company account");
         page.links(vec![Cell::text(label).link("/operator/company")]);
     }
+    if request.portal.context.settings.auth.is_development() {
+        page.note(request.t("开发模式：以内置用户身份登录。", "Development mode: sign in as a built-in user."));
+        for user in USERS {
+            if request.portal.context.replica.read(|state| state.person(built_in::name(user.name)).is_some()) {
+                let label = format!("{} ({})", user.name, user.role.name());
+                page.form(Form::post(SIGN_IN).hidden("built_in", [user.name]).button(&label));
+            }
+        }
+    }
     page.render(problem)
 }
 
 pub(super) async fn submit(client: Option<Extension<Client>>, request: PageRequest) -> Response {
     let (form, api) = (&request.form, &request.portal.api);
+    if let Some(name) = form.non_empty("built_in") {
+        let result = api.staff().sign_in_built_in(name, &request.address).await;
+        return enter(request, result.map_err(ApiProblem::from));
+    }
     let admitted = async {
         let name: Name =
             form.get("name").to_ascii_lowercase().parse().map_err(|_| RequestError::refused(Refusal::SignInRefused))?;
         api.admit_sign_in(Some(name), &request.address)?;
-        Ok((name, api.staff().take_over(name, form.get("password")).await?))
+        Ok(name)
     };
     let name = match admitted.await {
-        Ok((name, None)) => name,
-        Ok((name, Some(invitation))) => {
-            return request.redirect(&format!("/operator/enrol?name={name}&invitation={invitation}"));
-        }
+        Ok(name) => name,
         Err(problem) => return render(&request, Some(&problem)),
     };
     let code = mpss_domain::without_grouping(form.get("one_time_code"));

@@ -30,7 +30,7 @@ pub(crate) fn pages() -> Pages {
 /// Posts `action` for the item in the path, of the API collection `of`, as the signed-in reviewer.
 async fn submit(request: &PageRequest, reviewer: &str, [of, action]: [&str; 2]) -> Result<(), ApiProblem> {
     let body = (action == "review").then(|| {
-        let mut body = json!({ "decision": request.form.get("decision"), "reviewed_by": reviewer });
+        let mut body = json!({ "decision": request.form.get("decision") });
         for field in ["reason", "risk_grade"] {
             if let Some(value) = request.form.non_empty(field) {
                 body[field] = value.into();

@@ -7,7 +7,7 @@ use mpss_channels::http::ApiProblem;
 use mpss_channels::intake::EdgeCode;
 
 use crate::layout::{FormError, Layout};
-use crate::request::{Area, PageRequest};
+use crate::request::PageRequest;
 use crate::session::Identity;
 
 #[derive(Template)]
@@ -84,7 +84,6 @@ fn sign_in_error(request: &PageRequest, problem: &ApiProblem) -> FormError {
 }
 
 pub(crate) async fn sign_out(mut request: PageRequest) -> Response {
-    let back = if request.area == Area::Staff { "/people/sign-in" } else { "/" };
     request.end_session();
-    request.redirect(back)
+    request.redirect("/")
 }

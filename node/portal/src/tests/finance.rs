@@ -7,7 +7,7 @@ use mpss_domain::accounting::terms::{Agreement, Authority};
 use mpss_domain::staff::Actor;
 use mpss_domain::{BusinessDay, DifferenceId, OrderId};
 
-use super::staff::{PASSWORD, sign_in};
+use super::staff::sign_in;
 use super::*;
 
 const MULTIPART: &str = "multipart/form-data; boundary=cut";
@@ -40,9 +40,9 @@ impl Fixture {
                 .contains("Approval threshold</th><td></td><td data-head=\"Proposed\"><div><span class=\"sum\">¥2.00")
         );
 
-        let product = site.upload(sp, "tea <b>", "sam").await;
+        let product = site.upload(sp, "tea <b>", "zhu").await;
         site.trial
-            .propose(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "rita".into() }))
+            .propose(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "hua".into() }))
             .await;
         site.trial.propose(Verb::PublishProduct(command::PublishProduct { product })).await;
         let (mut buyer, mut orders) = (site.signed_in(1).await, Vec::new());
@@ -100,9 +100,9 @@ impl Fixture {
 impl Site {
     /// Submits an agreement and approves it on the approvals page, whose HTML it returns.
     async fn agree(&self, terms: Agreement) -> String {
-        let (by, verb) = (Actor::claimed("mei").unwrap(), Verb::SetAgreement(terms.into()));
+        let (by, verb) = (Actor::Person("cai".parse().unwrap()), Verb::SetAgreement(terms.into()));
         self.trial.propose(Verb::AskAct(Box::new(command::AskAct { by, reason: String::new(), verb }))).await;
-        let mut checker = self.person("lan").await;
+        let mut checker = self.person("jin").await;
         let waiting = checker.get("/finance/approvals").await;
         let decision = [("id", &*waiting.field("id")), ("decision", "approve")];
         let approved = checker.submit("/finance/approvals", "/finance/approvals/terms", &decision).await;
@@ -112,7 +112,7 @@ impl Site {
 
     async fn person(&self, name: &str) -> Browser<'_> {
         let mut browser = self.browser();
-        assert_eq!(sign_in(&mut browser, name, PASSWORD).await.status, StatusCode::SEE_OTHER);
+        assert_eq!(sign_in(&mut browser, name).await.status, StatusCode::SEE_OTHER);
         browser
     }
 }
@@ -145,7 +145,7 @@ impl Browser<'_> {
 #[tokio::test(start_paused = true)]
 async fn difference_shows_both_sides_and_resolution_needs_checker() {
     let fixture = Box::pin(Fixture::open()).await;
-    let (mut maker, mut checker) = (fixture.site.person("mei").await, fixture.site.person("lan").await);
+    let (mut maker, mut checker) = (fixture.site.person("cai").await, fixture.site.person("jin").await);
     let (run, differences) = fixture.upload_mismatched_file(&mut maker).await;
     maker.assert_contains(&run, &["Amount mismatch", "¥2.20"]).await;
     assert_eq!(maker.assert_contains(&format!("{run}/theirs"), &[]).await, fixture.file([100, 350, 70]));
@@ -186,7 +186,7 @@ async fn difference_shows_both_sides_and_resolution_needs_checker() {
 #[tokio::test(start_paused = true)]
 async fn difference_csv_import_reports_each_row() {
     let fixture = Box::pin(Fixture::open()).await;
-    let mut maker = fixture.site.person("mei").await;
+    let mut maker = fixture.site.person("cai").await;
     fixture.upload_mismatched_file(&mut maker).await;
     let empty = maker.assert_contains("/finance/differences.csv?class=amount_differs&status=all", &[]).await;
     let mut rows = csv::Reader::from_reader(empty.as_bytes());
@@ -211,7 +211,7 @@ async fn difference_csv_import_reports_each_row() {
 #[tokio::test(start_paused = true)]
 async fn upload_needs_csrf_token_and_validation_stores_nothing() {
     let fixture = Box::pin(Fixture::open()).await;
-    let (mut maker, file) = (fixture.site.person("mei").await, fixture.file([100; 3]));
+    let (mut maker, file) = (fixture.site.person("cai").await, fixture.file([100; 3]));
     let (with, day, token) =
         (fixture.with.to_string(), fixture.day.to_string(), maker.get("/finance").await.field("form_token"));
     let fields = [("counterparty", &*with), ("day", &day)];
@@ -236,19 +236,19 @@ async fn upload_needs_csrf_token_and_validation_stores_nothing() {
 #[tokio::test(start_paused = true)]
 async fn merchant_sees_only_own_settlements() {
     let fixture = Box::pin(Fixture::open()).await;
-    let (mut maker, mut merchant) = (fixture.site.person("mei").await, fixture.site.person("sam").await);
+    let (mut maker, mut merchant) = (fixture.site.person("cai").await, fixture.site.person("zhu").await);
     merchant.assert_contains("/sp/settlement", &["Next payout</span><b><span class=\"sum\">¥3.00"]).await;
     maker.assert_contains("/finance/settlements", &["Ready to settle"]).await;
     let balance = format!("/finance/settlements/with/{}", encoded(&fixture.with.to_string()));
     let statement = maker.submit(&balance, &balance, &[("upto_day", &fixture.day.to_string())]).await.location;
-    fixture.site.person("lan").await.submit(&statement, &statement, &[("decision", "approve")]).await;
+    fixture.site.person("jin").await.submit(&statement, &statement, &[("decision", "approve")]).await;
     maker.assert_contains("/finance/settlements", &["No usable account"]).await;
 
     let own = statement.replace("/finance/settlements", "/sp/settlement");
     merchant.assert_contains("/sp/settlement", &[&own, "Approved"]).await;
     let shown =
         merchant.assert_contains(&own, &["tea &#60;b&#62;", &format!("/sp/orders/{}", fixture.orders[2])]).await;
-    assert!(!shown.contains("/finance") && !shown.contains(">mei<"), "no staff details: {shown}");
+    assert!(!shown.contains("/finance") && !shown.contains(">cai<"), "no staff details: {shown}");
     merchant.assert_contains(&format!("{own}/file"), &[&fixture.orders[0].to_string()]).await;
     let day = fixture.day.to_string();
     merchant.upload("/sp/settlement", "/sp/settlement/upload", &[("day", &day)], &fixture.file([100, 100, 99])).await;
@@ -270,7 +270,7 @@ async fn merchant_sees_only_own_settlements() {
 #[tokio::test(start_paused = true)]
 async fn finance_pages_are_read_only_for_auditors_and_hidden_from_others() {
     let fixture = Box::pin(Fixture::open()).await;
-    let (run, differences) = fixture.upload_mismatched_file(&mut fixture.site.person("mei").await).await;
+    let (run, differences) = fixture.upload_mismatched_file(&mut fixture.site.person("cai").await).await;
     let (mut auditor, with) = (fixture.site.person("shen").await, encoded(&fixture.with.to_string()));
     let lists = [
         "",
@@ -317,7 +317,7 @@ async fn finance_pages_are_read_only_for_auditors_and_hidden_from_others() {
     }
     assert_eq!(fixture.suspense(), -220);
 
-    let (mut reviewer, mut merchant) = (fixture.site.person("rita").await, fixture.site.person("sam").await);
+    let (mut reviewer, mut merchant) = (fixture.site.person("hua").await, fixture.site.person("zhu").await);
     for page in &pages {
         fixture.site.browser().get(page).await.assert_error(401, "not_signed_in");
         reviewer.get(page).await.assert_error(404, "not_found");

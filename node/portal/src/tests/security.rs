@@ -34,7 +34,10 @@ async fn forged_form_is_rejected_without_effect() {
 #[tokio::test(start_paused = true)]
 async fn cookies_are_host_only_and_http_only() {
     for (secure, prefix) in [(true, "__Host-mpss-44-"), (false, "mpss-44-")] {
-        let site = Site::open_with(|settings| settings.portal.cookie_secure = secure).await;
+        let mut site = Site::open().await;
+        if secure {
+            site.switch_to_production();
+        }
         site.trial.open(local(1), Money::yuan(1)).await;
         let mut browser = site.browser();
         let response = browser.sign_in(local(1), RIGHT).await;
@@ -121,7 +124,7 @@ async fn pages_have_no_scripts_or_external_resources() {
     let mut browser = site.signed_in(1).await;
     let order = browser.buy(product).await;
     let paths =
-        ["/", "/accounts", "/texts", "/sign-in?x", "/nowhere", "/people/sign-in", "/desk", "/sp"].map(str::to_owned);
+        ["/", "/accounts", "/texts", "/sign-in?x", "/nowhere", "/operator/sign-in", "/desk", "/sp"].map(str::to_owned);
     for path in paths.into_iter().chain([order, format!("/goods/{product}")]) {
         for (language, tag) in [("zh-CN,zh;q=0.9", "zh-CN"), ("en-GB", "en")] {
             browser.language = language;

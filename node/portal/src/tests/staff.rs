@@ -1,58 +1,48 @@
 //! Reviewer and merchant pages.
 
+use mpss_core::staff::built_in;
 use mpss_domain::command;
 
 use super::*;
 
-pub(super) const PASSWORD: &str = "a long password of rita's";
-
-fn person(role: &str, sp: &str) -> PersonSettings {
-    let password_hash = mpss_secrets::long_password::hash(PASSWORD, &OsRandom);
-    PersonSettings { password_hash, role: role.to_owned(), sp: sp.to_owned() }
-}
-
-/// Starts a portal with a reviewer, two finance users, an auditor and a user of the first merchant.
+/// Starts a portal whose first merchant has the built-in merchant user.
 pub(super) async fn site() -> (Site, SpId) {
-    let mut site = Site::open().await;
+    let site = Site::open().await;
     let sp = site.sp("first").await;
-    let mut settings = (*site.trial.context.settings).clone();
-    let rita = person("reviewer", "");
-    for (name, role) in [("rita", "reviewer"), ("mei", "finance"), ("lan", "finance"), ("shen", "auditor")] {
-        settings.portal_people.insert(name.to_owned(), PersonSettings { role: role.to_owned(), ..rita.clone() });
-    }
-    settings.portal_people.insert("sam".to_owned(), person("sp", &sp.to_string()));
-    site.trial.context.settings = Arc::new(settings);
-    let options = HttpOptions::new(&site.trial.context.settings.door, Arc::new(String::new));
-    let (context, home, serving) = (site.trial.context.clone(), site.trial.home.clone(), site.trial.serving.clone());
-    let (_, _, inside) = router_and_client(context.clone(), home, serving, options);
-    site.router = router(context, inside).unwrap().0;
+    built_in::add_sp_user(&site.trial.context, sp).await.unwrap();
     (site, sp)
 }
 
-pub(super) async fn sign_in(browser: &mut Browser<'_>, name: &str, password: &str) -> PageResponse {
-    browser.submit("/people/sign-in", "/people/sign-in", &[("name", name), ("password", password)]).await
+/// Signs a built-in user in with one click, and follows the redirect to `/operator`.
+pub(super) async fn sign_in(browser: &mut Browser<'_>, name: &str) -> PageResponse {
+    let response = browser.submit("/operator/sign-in", "/operator/sign-in", &[("built_in", name)]).await;
+    if response.location.is_empty() { response } else { browser.get(&response.location).await }
 }
 
 #[tokio::test(start_paused = true)]
-async fn wrong_passwords_lock_a_name() {
-    let (site, _) = site().await;
+async fn one_click_sign_in_and_its_sessions_are_invalid_in_production() {
+    let (mut site, _) = site().await;
     let mut browser = site.browser();
-    for name in ["rita", "nobody"] {
-        for _ in 0..5 {
-            sign_in(&mut browser, name, "wrong").await.assert_error(422, "wrong_name_or_password");
-        }
-        sign_in(&mut browser, name, PASSWORD).await.assert_error(429, "too_many_attempts");
-    }
-    assert_eq!(sign_in(&mut browser, "sam", PASSWORD).await.location, "/sp");
+    assert!(browser.get("/operator/sign-in").await.text.contains(r#"name="built_in" value="hua""#));
+    sign_in(&mut browser, "nobody").await.assert_error(422, "sign_in_refused");
+    assert_eq!(sign_in(&mut browser, "hua").await.location, "/desk");
+    let session = browser.cookies["mpss-44-staff"].clone();
+
+    site.switch_to_production();
+    let mut browser = site.browser();
+    browser.cookies.extend(["mpss-44-staff", "__Host-mpss-44-staff"].map(|name| (name.to_owned(), session.clone())));
+    browser.get("/desk").await.assert_error(401, "not_signed_in");
+    assert!(!browser.get("/operator/sign-in").await.text.contains("built_in"));
+    sign_in(&mut browser, "hua").await.assert_error(422, "sign_in_refused");
 }
 
 #[tokio::test(start_paused = true)]
 async fn reviewer_cannot_approve_own_upload() {
     let (site, sp) = site().await;
-    let (own, others) = (site.upload(sp, "own", "rita").await, site.upload(sp, "others", "lucy").await);
+    let (own, others) = (site.upload(sp, "own", "hua").await, site.upload(sp, "others", "lucy").await);
     let mut browser = site.browser();
     browser.get("/desk").await.assert_error(401, "not_signed_in");
-    assert_eq!(sign_in(&mut browser, "rita", PASSWORD).await.location, "/desk");
+    assert_eq!(sign_in(&mut browser, "hua").await.location, "/desk");
     let approve = [("decision", "approve")];
     let refused = browser.submit("/desk", &format!("/desk/goods/{own}/review"), &approve).await;
     assert_eq!(refused.status, StatusCode::UNPROCESSABLE_ENTITY, "{}", refused.text);
@@ -75,7 +65,7 @@ async fn reviewer_cannot_approve_own_upload() {
 async fn merchant_sees_only_own_products_and_orders() {
     let (site, sp) = site().await;
     let other = site.sp("second").await;
-    let (own, others) = (site.upload(sp, "own thing", "sam").await, site.upload(other, "other thing", "lucy").await);
+    let (own, others) = (site.upload(sp, "own thing", "zhu").await, site.upload(other, "other thing", "lucy").await);
     for product in [own, others] {
         site.trial
             .propose(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "reviewer".into() }))
@@ -85,7 +75,7 @@ async fn merchant_sees_only_own_products_and_orders() {
     let mut buyer = site.signed_in(1).await;
     let (first, second) = (buyer.buy(own).await, buyer.buy(others).await);
     let mut browser = site.browser();
-    assert_eq!(sign_in(&mut browser, "sam", PASSWORD).await.location, "/sp");
+    assert_eq!(sign_in(&mut browser, "zhu").await.location, "/sp");
     let goods = browser.get("/sp").await.text;
     assert!(goods.contains("own thing") && !goods.contains("other thing"), "{goods}");
     let orders = browser.get("/sp/orders").await.text;
@@ -117,7 +107,7 @@ async fn review_list_supports_search_and_shows_errors_inline() {
     let (site, sp) = site().await;
     let (tea, _) = (site.upload(sp, "herbal tea", "lucy").await, site.upload(sp, "boat trip", "lucy").await);
     let mut browser = site.browser();
-    sign_in(&mut browser, "rita", PASSWORD).await;
+    sign_in(&mut browser, "hua").await;
     let all = browser.get("/desk").await.text;
     assert!(
         all.contains("herbal tea") && all.contains("boat trip") && all.contains("first"),
@@ -142,7 +132,7 @@ async fn long_list_is_paginated() {
         site.upload(sp, &format!("thing {number:02}"), "lucy").await;
     }
     let mut browser = site.browser();
-    sign_in(&mut browser, "rita", PASSWORD).await;
+    sign_in(&mut browser, "hua").await;
     let (first, second) = (browser.get("/desk?q=thing").await.text, browser.get("/desk?q=thing&page=2").await.text);
     assert!(first.contains("/desk?q=thing&#38;page=2") && first.contains("thing 55") && !first.contains("thing 05"));
     assert!(second.contains("thing 05") && !second.contains("thing 55"), "{second}");
@@ -153,7 +143,7 @@ async fn merchant_refunds_and_exports_own_orders() {
     let (site, sp) = site().await;
     let _actors = site.trial.actors().await;
     let (own, others) = (site.upload(sp, "=1+1", "lucy").await, site.trial.product(Scope::Local).await);
-    let review = command::ReviewProduct { product: own, rejected: None, by: "rita".into() };
+    let review = command::ReviewProduct { product: own, rejected: None, by: "hua".into() };
     site.trial.propose(Verb::ReviewProduct(review)).await;
     site.trial.propose(Verb::PublishProduct(command::PublishProduct { product: own })).await;
     let mut buyer = site.signed_in(1).await;
@@ -162,7 +152,7 @@ async fn merchant_refunds_and_exports_own_orders() {
     let delivered = |state: &State| (state.order(id)?.status.name() == "delivered").then_some(());
     site.trial.until("it is delivered", delivered).await;
     let mut browser = site.browser();
-    sign_in(&mut browser, "sam", PASSWORD).await;
+    sign_in(&mut browser, "zhu").await;
     assert!(browser.get("/sp/orders").await.text.contains(&own));
     browser.get(&others).await.assert_error(404, "not_found");
     let form = [("amount", "0.40"), ("reason", "half a cup")];
@@ -178,7 +168,7 @@ async fn merchant_refunds_and_exports_own_orders() {
 
     site.trial.cool_down().await;
     let mut browser = site.browser();
-    sign_in(&mut browser, "sam", PASSWORD).await;
+    sign_in(&mut browser, "zhu").await;
     for path in ["/sp/orders".to_owned(), format!("/sp/orders?q={id}")] {
         assert!(browser.get(&path).await.text.contains(&own), "{path}, once it has left memory");
     }
@@ -191,11 +181,15 @@ async fn merchant_refunds_and_exports_own_orders() {
 async fn merchant_adds_and_revokes_keys() {
     let (site, _) = site().await;
     let mut browser = site.browser();
-    sign_in(&mut browser, "sam", PASSWORD).await;
+    sign_in(&mut browser, "zhu").await;
     let public = "26b40b8f93fff3d897112f7ebc582b232dbd72517d082fe83cfb30ddce43d1bb";
     let key = |public| [("key_id", "2026-a"), ("algorithm", "ed25519"), ("public_key", public)];
     browser.submit("/sp/keys", "/sp/keys", &key("26b4")).await.assert_error(400, "invalid_value");
-    assert_eq!(browser.submit("/sp/keys", "/sp/keys", &key(public)).await.location, "/sp/keys");
+    browser.submit("/sp/keys", "/sp/keys", &key(public)).await.assert_error(202, "awaits_approval");
+    let act = site.trial.context.replica.read(|state| state.asked_acts().next().unwrap().id);
+    let mut checker = site.browser();
+    sign_in(&mut checker, "an").await;
+    checker.submit("/operator/waiting", &format!("/operator/waiting/{act}"), &[("decision", "approve")]).await;
     assert!(browser.get("/sp/keys").await.text.contains("Valid"));
     assert_eq!(browser.submit("/sp/keys", "/sp/keys/end", &[("key_id", "2026-a")]).await.location, "/sp/keys");
     assert!(browser.get("/sp/keys").await.text.contains("Revoked"));

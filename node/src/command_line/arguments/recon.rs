@@ -11,7 +11,7 @@ use mpss_domain::accounting::Counterparty;
 pub struct ReconArguments {
     /// The file
     pub file: PathBuf,
-    /// A node of the province; where callers are proved its operator's door, with MPSS_TOKEN and MPSS_CA
+    /// A node of the province; in production mode its operator listener, with MPSS_TOKEN and MPSS_CA
     #[arg(long, value_name = "URL")]
     pub node: String,
     /// Whose file it is, such as bank or sp:ID

@@ -19,8 +19,8 @@ use crate::country::Country;
 use crate::world::{Midnight, SeededRandom};
 
 /// The two people of a desk.
-const MAKER: &str = "mei";
-const CHECKER: &str = "lin";
+const MAKER: &str = "cai";
+const CHECKER: &str = "jin";
 /// How often the desk looks for what it waits for, and how many times at most.
 const LOOK: Duration = Duration::from_millis(250);
 const LOOKS_MAX: u32 = 240;

@@ -1,5 +1,6 @@
 //! The terms that a desk agrees before anybody lives, each with a second person (accounting 4.1, 5.1).
 
+use mpss_core::staff::built_in;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::fees::{FeeRule, RefundFee, Tier};
 use mpss_domain::command::{AccountingPolicy, Agreement, AskAct, DecideAct, FeePlan};
@@ -44,13 +45,13 @@ impl FinanceDesk {
     async fn change(&self, key: &str, verb: Verb) -> Result<(), String> {
         let name = verb.name();
         let refused = |outcome| format!("{}: {name} is answered {outcome:?}", self.province);
-        let person = |name| Actor::claimed(name).map_err(|error| error.to_string());
-        let ask = AskAct { by: person(MAKER)?, reason: String::new(), verb };
+        let person = |name| Actor::Person(built_in::name(name));
+        let ask = AskAct { by: person(MAKER), reason: String::new(), verb };
         let act = match self.ask(key, Verb::AskAct(Box::new(ask))).await {
             Some(Outcome::ActWaits(act)) => act,
             other => return Err(refused(other)),
         };
-        let decision = DecideAct { act, by: person(CHECKER)?, approved: true, reason: String::new() };
+        let decision = DecideAct { act, by: person(CHECKER), approved: true, reason: String::new() };
         match self.ask(&format!("{key} approved"), Verb::DecideAct(Box::new(decision))).await {
             Some(Outcome::Done) => Ok(()),
             other => Err(refused(other)),

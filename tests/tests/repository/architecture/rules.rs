@@ -102,10 +102,14 @@ fn compact_code<'a>(packages: impl IntoIterator<Item = &'a Package>) -> Vec<(&'a
 }
 
 /// Only the proposer writes the Raft log, so no command bypasses the version check in front of it. Requests of callers
-/// are proposed only by `Context::propose`, which authorizes them; the other two files propose the node's own commands.
+/// are proposed only by `Context::propose`, which authorizes them; the other files propose the node's own commands.
 pub(super) fn restricted_calls(packages: &[Package]) -> Vec<String> {
-    let proposers =
-        ["node/core/src/actors/leadership.rs", "node/core/src/context.rs", "node/core/src/serving/payment.rs"];
+    let proposers = [
+        "node/core/src/actors/leadership.rs",
+        "node/core/src/context.rs",
+        "node/core/src/serving/payment.rs",
+        "node/core/src/staff/built_in.rs",
+    ];
     let request_path = ["mpss-core", "mpss-channels", "mpss-portal"];
     let request_path = packages.iter().filter(|package| request_path.contains(&package.name.as_str()));
     let mut violations = Vec::new();

@@ -68,7 +68,6 @@ pub(crate) fn forms(place: &Place) -> Vec<Form> {
             vec![
                 field("method", Kind::Choice, true, json!("cash")),
                 field("amount", Kind::Amount, false, json!("10.00")),
-                field("agent_id", Kind::Text, false, json!("agent-1")),
             ],
         ),
         form(

@@ -2,6 +2,8 @@
 
 use std::fmt::Write as _;
 
+use mpss_channels::http::development::default_token;
+use mpss_routing::PeerCall;
 use mpss_tests::seeded::Seeded;
 use serde_json::{Value, json};
 
@@ -37,6 +39,10 @@ pub(crate) fn request(method: &str, path: &str, headers: &[(&str, &str)], body: 
     let mut head = format!("{method} {path} HTTP/1.1\r\nhost: node\r\n");
     for (name, value) in headers {
         write!(head, "{name}: {value}\r\n").expect("a string");
+    }
+    let (method, path) = (method.to_owned(), path.to_owned());
+    if let Some(token) = default_token(&PeerCall { method, path, headers: Vec::new(), body: body.to_vec().into() }) {
+        write!(head, "authorization: Bearer {token}\r\n").expect("a string");
     }
     write!(head, "content-length: {}\r\n\r\n", body.len()).expect("a string");
     [head.as_bytes(), body].concat()

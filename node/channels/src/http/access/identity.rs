@@ -5,16 +5,16 @@ use axum::http::header::AUTHORIZATION;
 use ipnet::IpNet;
 use mpss_core::caller::{Caller, Proof, Who};
 use mpss_core::request_error::RequestError;
-use mpss_core::staff::{SessionOf, rights_in_session};
+use mpss_core::staff::{SessionOf, built_in, rights_in_session};
 use mpss_domain::staff::{Act, Actor, Outsider, Rights};
 use mpss_domain::{Msisdn, ProvinceId, State};
 use mpss_routing::PeerCall;
-use mpss_routing::wire::FORWARDED_FOR_HEADER;
+use mpss_routing::wire::{FORWARDED_FOR_HEADER, FORWARDED_HEADER};
 use mpss_runtime::NodeName;
 use mpss_runtime::real::handshake::Client;
 use mpss_secrets::staff_keys::{digest, is_token, issuer_of};
 
-use super::{Door, SESSION, Visitor};
+use super::{Door, SESSION, Visitor, development};
 use crate::http::api_request::ApiRequest;
 use crate::http::api_state::ApiParts;
 use crate::intake::{EdgeCode, Problem, field, text};
@@ -35,7 +35,7 @@ fn session(headers: &HeaderMap) -> Option<&str> {
     headers
         .get(SESSION)
         .and_then(|value| value.to_str().ok())
-        .or_else(|| bearer(headers).filter(|token| !is_token(token)))
+        .or_else(|| bearer(headers).filter(|token| !is_token(token) && built_in::actor_of(token).is_none()))
 }
 
 impl Visitor<'_> {
@@ -56,6 +56,11 @@ impl Visitor<'_> {
             }
         }
         let (rights, renewed) = match (door, bearer(headers)) {
+            (Some(Door::Public | Door::Operator | Door::Metrics), Some(token))
+                if built_in::actor_of(token).is_some() =>
+            {
+                (self.built_in(token).await?, None)
+            }
             (Some(Door::Public | Door::Operator | Door::Metrics), Some(token)) if is_token(token) => {
                 (self.token(Some(token)).await?, None)
             }
@@ -69,11 +74,36 @@ impl Visitor<'_> {
         Ok((Caller::new(Who::Staff(Box::new(rights), reason.unwrap_or_default()), proof), renewed))
     }
 
-    /// The province that has passed the request on, by its certificate.
+    /// The province that has forwarded the request, by its certificate. Development mode needs no TLS, and then takes the header.
     pub(super) fn forwarder(&self) -> Option<ProvinceId> {
-        ProvinceId::new(
-            self.parts.extensions.get::<NodeName>().filter(|_| self.door == Some(Door::Forwarded))?.province,
-        )
+        if self.door != Some(Door::Forwarded) {
+            return None;
+        }
+        match self.parts.extensions.get::<NodeName>() {
+            Some(node) => ProvinceId::new(node.province),
+            None if self.api.context.settings.auth.is_development() => {
+                self.parts.headers.get(FORWARDED_HEADER)?.to_str().ok()?.parse().ok()
+            }
+            None => None,
+        }
+    }
+
+    /// The permissions of a built-in user or channel. Their tokens are valid in development mode only.
+    async fn built_in(&self, token: &str) -> Result<Rights, Problem> {
+        let (actor, now) = (development::actor(self.api, token).ok_or(INVALID)?, self.api.wall());
+        if !self.api.context.replica.read(built_in::is_provisioned) {
+            return Err(Problem::detailed(EdgeCode::Unavailable, "the built-in users do not exist yet"));
+        }
+        let look = |state: &State| {
+            let rights = state.rights_of(actor, now.max(state.now()))?;
+            let used_at = state.token(rights.name).filter(|_| rights.channel.is_some()).map(|row| row.used_at);
+            (rights.channel.is_some() == (self.door == Some(Door::Public))).then_some((rights, used_at))
+        };
+        let (rights, used_at) = self.look_up(look).await?;
+        if used_at.is_some_and(|used_at| now.ms_since(used_at) > USE_MS) {
+            self.api.staff.note_use(rights.name);
+        }
+        Ok(rights)
     }
 
     /// Linearizable, so that a credential ends at every node at once. The group and its metrics are needed most when there

@@ -17,13 +17,12 @@ use axum::http::request::Parts;
 use axum::http::{HeaderName, HeaderValue, Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use mpss_config::Callers;
 use mpss_core::caller::{Caller, Proof, Who};
 use mpss_domain::Refusal;
 use mpss_domain::audit::UNKNOWN;
 use mpss_domain::audit::notes::Note;
 use mpss_domain::staff::{Act, Outsider};
-use mpss_routing::wire::{FORWARDED_FOR_HEADER, FORWARDED_HEADER};
+use mpss_routing::wire::FORWARDED_HEADER;
 use mpss_runtime::NodeName;
 
 use super::api_request::Answer;
@@ -31,7 +30,8 @@ use super::api_state::ApiState;
 use super::{ROUTES, TO_LEADER};
 use crate::intake::{EdgeCode, Problem};
 
-mod claims;
+mod caller_checks;
+pub mod development;
 mod identity;
 mod masking;
 pub(super) mod operations;
@@ -56,6 +56,8 @@ pub enum Door {
     Metrics,
     /// Requests that another province passes on.
     Forwarded,
+    /// The only listener of development mode. It treats each request as the listener of the caller's type would.
+    Development,
 }
 
 /// One request at a door.
@@ -74,22 +76,7 @@ pub(super) async fn admit(
     request: Request,
     next: Next,
 ) -> Response {
-    let is_node = request.extensions().get::<NodeName>().is_some();
-    // While callers are trusted, those who bring a credential are held to it all the same: they try it out that way, and a
-    // province that proves its callers relies on the owner being checked here.
-    let (headers, is_trusted) = (request.headers(), api.context.settings.door.callers != Callers::Proved);
-    let has_credential =
-        headers.contains_key(SESSION) || identity::bearer(headers).is_some_and(|token| token.starts_with("mpss_"));
-    let is_open = is_trusted
-        && !has_credential
-        && match door {
-            Some(Door::Public) => !is_node,
-            Some(Door::Forwarded) => !(is_node && headers.contains_key(FORWARDED_FOR_HEADER)),
-            _ => false,
-        };
-    if is_open {
-        return next.run(request).await;
-    }
+    let door = if door == Some(Door::Development) { Some(development::listener_for(&api, &request)) } else { door };
     let mut response = Box::pin(pass(&api, door, request, next)).await.into_response();
     if response.status() == StatusCode::UNAUTHORIZED && door != Some(Door::Sp) {
         response.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
@@ -109,7 +96,8 @@ pub async fn with_browser_headers(mut response: Response) -> Response {
 
 async fn pass(api: &ApiState, door: Option<Door>, request: Request, next: Next) -> Answer {
     let (mut parts, body) = request.into_parts();
-    let replica = parts.extensions.get::<NodeName>().filter(|_| door != Some(Door::Forwarded)).map(|node| node.number);
+    let replica = parts.extensions.get::<NodeName>().map(|node| node.number);
+    let replica = replica.or_else(|| development::node(api, &parts.headers)).filter(|_| door != Some(Door::Forwarded));
     let route = parts.extensions.get::<MatchedPath>().and_then(|path| ROUTES.operations.get_key_value(path.as_str()));
     let (route, operations) = route.ok_or(EdgeCode::UnknownRoute)?;
     let is_here = |operation: &&Operation| replica.is_some() || door.is_none_or(|door| operation.stands_at(door));

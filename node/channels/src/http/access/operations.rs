@@ -117,7 +117,7 @@ impl Operation {
     pub(super) fn stands_at(&self, door: Door) -> bool {
         match (self.acts[0], door) {
             (_, Door::Forwarded) => self.stands_at(Door::Public) || self.stands_at(Door::Sp),
-            (HealthRead, _) => true,
+            (HealthRead, _) | (_, Door::Development) => true,
             (DocsRead, _) => door != Door::Metrics,
             (PartnerCall | TicketCheck, _) => door == Door::Sp,
             (MetricsRead, _) => door == Door::Metrics,

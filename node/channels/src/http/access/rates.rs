@@ -30,7 +30,7 @@ pub(crate) struct CallerRates {
 }
 
 impl CallerRates {
-    fn new(context: &Context) -> Self {
+    pub(in crate::http) fn new(context: &Context) -> Self {
         let (door, rates) = (&context.settings.door, |per_second| Rates::new(per_second, &*context.seams.random));
         Self {
             addresses: rates(door.address_requests_per_second),
@@ -52,8 +52,7 @@ fn key_of(name: impl ToString) -> u64 {
 
 impl ApiParts {
     fn take(&self, kind: fn(&CallerRates) -> &Rates, whose: u64) -> Result<(), Problem> {
-        let rates = self.caller_rates.get_or_init(|| CallerRates::new(&self.context));
-        kind(rates).admit(whose, self.context.seams.clock.monotonic())
+        kind(&self.caller_rates).admit(whose, self.context.seams.clock.monotonic())
     }
 
     /// Lets an attempt to sign in pass, or tells it to slow down.

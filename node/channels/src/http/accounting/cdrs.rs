@@ -8,7 +8,7 @@ use mpss_core::accounting::{cdr_files, journal};
 use mpss_core::request_error::RequestError;
 use mpss_domain::accounting::cdrs::{CdrFile, Receipt, Rendered};
 use mpss_domain::{Outcome, Verb};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -17,7 +17,7 @@ use super::uploads::request_of_file;
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
-use crate::intake::{EdgeCode, Problem, field, text};
+use crate::intake::{EdgeCode, Problem, field};
 
 pub(super) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new().routes(routes!(list)).routes(routes!(show)).routes(routes!(receipt)).routes(routes!(close))
@@ -180,14 +180,13 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     post, path = "/v1/cdr-files/{number}/receipt", tag = "accounting", operation_id = "send_cdr_receipt",
     params(
         ("number" = u64, Path, description = "The file's number", example = 1),
-        ("by" = Option<String>, Query, description = "Who sends it; only a proved name is recorded"),
         ("Idempotency-Key" = Option<String>, Header, description = "Not needed: the same receipt again changes nothing"),
     ),
     request_body(content = String, content_type = "text/plain"),
     responses((status = 200, description = "Recorded", body = ReceiptBody)),
 )]
 async fn receipt(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    call.query(&["by"])?;
+    call.query(&[])?;
     let number = whole_number("number", call.param("number"))?;
     let request = request_of_file(&call, Rendered::of(&call.body).sha256)?;
     let recorded = cdr_files::receipt::record(&api.context, &request, Some(number), &call.body).await;
@@ -196,32 +195,18 @@ async fn receipt(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     Ok(answer::changed(StatusCode::OK, &body, &reply))
 }
 
-/// A request to end the open CDR file.
-#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = CloseCdrFile)]
-struct CloseAsk {
-    /// Who asks; only a proved name is recorded.
-    #[serde(default)]
-    #[schema(max_length = 32, example = "mei")]
-    by: Option<String>,
-}
-
 /// End the open CDR file now.
 ///
 /// Without records since the last one, the file is empty.
 #[utoipa::path(
     post, path = "/v1/cdr-files/close", tag = "accounting", operation_id = "close_cdr_file",
-    request_body = Option<CloseAsk>,
     responses((status = 200, description = "The file", body = FileBody)),
 )]
 async fn close(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;
     call.query(&[])?;
-    let ask: CloseAsk =
-        if matches!(call.body.trim_ascii(), b"" | b"null") { CloseAsk::default() } else { call.json()? };
-    ask.by.as_deref().map(|name| text::person("by", name)).transpose()?;
-    let reply = api.propose(call.request(key, &ask), Verb::CloseCdrFile).await?;
+    call.no_body()?;
+    let reply = api.propose(call.request(key, &()), Verb::CloseCdrFile).await?;
     let Outcome::CdrFile(number) = reply.outcome else { return Err(EdgeCode::Internal.into()) };
     // The file is closed: what fails from here on must not say that nothing has happened.
     api.context.replica.read_at(reply.index, |_| ()).await.map_err(|_| EdgeCode::OutcomeUnknown)?;

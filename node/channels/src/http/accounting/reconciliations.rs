@@ -3,8 +3,6 @@
 use std::collections::BTreeMap;
 
 use axum::extract::State;
-use axum::http::StatusCode;
-use mpss_config::Callers;
 use mpss_core::accounting::desk::Phase;
 use mpss_core::request_error::RequestError;
 use mpss_core::wait_for_state::wait_for_state;
@@ -21,7 +19,6 @@ use super::uploads::day_of;
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
-use crate::http::cluster::leader_elsewhere;
 use crate::http::orders::{preference_applied, wait_preferred};
 use crate::intake::{Problem, field};
 
@@ -215,16 +212,6 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let state = context.replica.read(ProvinceState::clone);
     let run = state.run(id).ok_or_else(missing)?;
     let mut response = answer::found(&RunBody::of(&api, &state, run));
-    // Only the leader knows how far it is. Where callers are proved, a node has no right to read a run of another.
-    let may_ask = state.is_to_match(run) && context.settings.door.callers != Callers::Proved;
-    let leader = leader_elsewhere(&context.replica.watch().borrow()).filter(|_| may_ask).cloned();
-    drop(state);
-    if let Some(leader) = leader
-        && let Ok(answer) = api.leader.pass(&call, &leader).await
-        && answer.status() == StatusCode::OK
-    {
-        response = answer;
-    }
     if let Some((wait, _)) = wait {
         preference_applied(&mut response, wait);
     }

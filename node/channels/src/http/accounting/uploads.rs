@@ -26,7 +26,7 @@ use crate::http::api_state::ApiState;
 use crate::http::credential::{Credential, proved_by};
 use crate::http::query::Query;
 use crate::intake::request_id::IDEMPOTENCY_KEY;
-use crate::intake::{EdgeCode, Problem, field, text};
+use crate::intake::{EdgeCode, Problem, field};
 
 pub(super) fn routes() -> OpenApiRouter<ApiState> {
     let of_sps = OpenApiRouter::new().routes(routes!(send_own)).route_layer(proved_by(Credential::Sp));
@@ -162,7 +162,6 @@ impl From<Checked> for CheckedBody {
         ("day" = String, Query, format = Date, description = "Its day", example = "2026-11-23"),
         ("layout" = Option<String>, Query, description = "Its layout; that of the agreement when not given, else the canonical one", example = "canonical"),
         ("check" = Option<bool>, Query, description = "Only say what would be read; nothing is kept"),
-        ("by" = Option<String>, Query, description = "Who sends it, where callers are not proved", example = "mei"),
         ("Idempotency-Key" = Option<String>, Header, description = "Not needed: the same bytes again change nothing"),
     ),
     request_body(content = String, content_type = "text/csv"),
@@ -175,17 +174,14 @@ async fn send(State(api): State<ApiState>, request: Request) -> Answer {
     let (mut parts, body) = request.into_parts();
     let announced = parts.headers.remove(CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok());
     let call = ApiRequest::from_request(Request::from_parts(parts, Body::empty()), &api).await?;
-    let query = call.query(&["day", "layout", "check", "by"])?;
+    let query = call.query(&["day", "layout", "check"])?;
     let counterparty = field::id("counterparty", call.param("counterparty"))?;
     let day = day_of(query.required("day")?)?;
-    let by = match call.caller.rights() {
-        // Before a byte is stored; the state machine would refuse it only afterwards.
-        Some(rights) if rights.sp.is_some_and(|own| counterparty != Counterparty::Sp(own)) => {
-            return Err(Refusal::NotPermitted.into());
-        }
-        Some(rights) => rights.name.to_string(),
-        None => query.get("by").map(|name| text::person("by", name)).transpose()?.unwrap_or_default(),
-    };
+    // Before a byte is stored; the state machine would refuse it only afterwards.
+    if call.staff()?.sp.is_some_and(|own| counterparty != Counterparty::Sp(own)) {
+        return Err(Refusal::NotPermitted.into());
+    }
+    let by = call.staff_name()?;
     Box::pin(take(&api, &call, &query, Offer { counterparty, day, layout: None, by }, (body, announced))).await
 }
 

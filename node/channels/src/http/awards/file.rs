@@ -98,7 +98,6 @@ pub(crate) struct FileBody {
     post, path = "/v1/sps/{id}/award-files", tag = "awards", operation_id = "send_award_file",
     params(
         ("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001"),
-        ("by" = String, Query, description = "The person who enters the awards", example = "lottery-clerk-3"),
     ),
     request_body(content = String, content_type = "text/csv"),
     responses((status = 200, description = "A result for each line", body = FileBody)),
@@ -107,9 +106,8 @@ pub(crate) async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answe
     // What is asked for twice is known by the lines themselves; the key is checked like any other.
     call.key()?;
     let sp: SpId = call.id()?;
-    let query = call.query(&["by"])?;
-    let by = query.get("by").ok_or_else(|| Problem::field(EdgeCode::MissingField, "by", "who asks for them"))?;
-    let by = text::person("by", by)?;
+    call.query(&[])?;
+    let by = call.staff_name()?;
     call.media_type("text/csv")?;
     if let Some(elsewhere) = api.elsewhere(sp.province()) {
         return api.pass_on(&call, elsewhere).await;

@@ -15,10 +15,10 @@ use crate::http::accounts::unexpected;
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
+use crate::intake::Problem;
 use crate::intake::amount::amount;
 use crate::intake::field::{self, Shown};
 use crate::intake::json::Str;
-use crate::intake::{Problem, text};
 
 pub(in crate::http) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new().routes(routes!(show, move_money))
@@ -37,10 +37,6 @@ pub(crate) struct MovePoolAsk<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, example = "in")]
     direction: Str<'a>,
-    /// The person who confirms that the money has come, or goes.
-    #[serde(borrow)]
-    #[schema(value_type = String, max_length = 64, example = "finance-07")]
-    by: Str<'a>,
 }
 
 /// A prize pool.
@@ -69,7 +65,7 @@ pub(crate) async fn move_money(State(api): State<ApiState>, call: ApiRequest) ->
     let ask: MovePoolAsk<'_> = call.json()?;
     let amount = amount("amount", ask.amount.as_str())?;
     let out = field::choice("direction", ask.direction.as_str(), &[("in", false), ("out", true)])?;
-    let by = text::person("by", ask.by.as_str())?;
+    let by = call.staff_name()?;
     if let Some(elsewhere) = api.elsewhere(sp.province()) {
         return api.pass_on(&call, elsewhere).await;
     }

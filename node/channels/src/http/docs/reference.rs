@@ -22,6 +22,7 @@ pub(super) struct Operation {
     pub(super) about: String,
     /// Name of the security scheme; `None` when callers prove nothing.
     pub(super) proof: Option<String>,
+    pub(super) needs_token: bool,
     pub(super) parameters: Vec<Field>,
     pub(super) body: Vec<Field>,
     /// A whole body, as JSON.
@@ -106,6 +107,7 @@ fn described(document: &Value, path: Option<String>, method: &str, operation: &V
         title: text(&operation["summary"]).trim_end_matches('.').to_owned(),
         about: markdown(operation["description"].as_str().unwrap_or_default()),
         proof: proof.and_then(scheme).map(markdown),
+        needs_token: operation["security"][0]["bearer"].is_array(),
         parameters: parameters.collect(),
         body: all(&body),
         body_sample: body.as_ref().map(|schema| sample(schema, of_body)),

@@ -39,7 +39,7 @@ use crate::in_flight::Place;
 use crate::intake::csv_file::{self, CsvFile};
 use crate::intake::field::{self, Shown};
 use crate::intake::request_id::RequestKey;
-use crate::intake::{EdgeCode, Problem, text};
+use crate::intake::{EdgeCode, Problem};
 
 mod columns;
 
@@ -126,7 +126,6 @@ struct Line {
 #[utoipa::path(
     post, path = "/v1/product-files", tag = "catalogue", operation_id = "send_product_file",
     params(
-        ("by" = String, Query, description = "The uploader; must not review them", example = "lucy"),
         ("sp_id" = Option<String>, Query, description = "SP of the products, when the file has no column `sp_id`"),
     ),
     request_body(content = String, content_type = "text/csv"),
@@ -137,8 +136,8 @@ struct Line {
 )]
 pub(crate) async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;
-    let query = call.query(&["by", "sp_id"])?;
-    let by = text::person("by", query.required("by")?)?;
+    let query = call.query(&["sp_id"])?;
+    let by = call.staff_name()?;
     let sp: Option<SpId> = query.get("sp_id").map(|sp| field::id("sp_id", sp)).transpose()?;
     call.media_type("text/csv")?;
     if let Some(elsewhere) = sp.and_then(|sp| api.elsewhere(sp.province())) {
@@ -244,7 +243,7 @@ fn understood(number: u64, header: &Header, row: Result<StringRecord, Problem>, 
             required(Column::Price)?,
             deadline.transpose()?,
         );
-        let (terms, _) = ask.understand()?;
+        let terms = ask.understand()?;
         Ok(UploadProduct { target: UploadTarget::Referenced(reference), terms, by: by.to_owned() })
     };
     let ask = ask();

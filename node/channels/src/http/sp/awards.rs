@@ -47,10 +47,6 @@ pub(crate) struct SpAwardAsk<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, example = "virtual")]
     account_kind: Str<'a>,
-    /// The person at the SP who enters it; above a threshold another one approves.
-    #[serde(borrow)]
-    #[schema(value_type = String, max_length = 64, example = "lottery-clerk-3")]
-    by: Str<'a>,
 }
 
 impl SpAwardAsk<'_> {
@@ -64,7 +60,7 @@ impl SpAwardAsk<'_> {
             msisdn: field::msisdn("msisdn", self.msisdn.as_str())?,
             prize: amount("prize", self.prize.as_str())?,
             wanted: field::account_kind("account_kind", self.account_kind.as_str())?,
-            by: text::person("by", self.by.as_str())?,
+            by: super::goods::uploader(sp),
         })
     }
 }

@@ -53,7 +53,7 @@ pub(crate) struct SpUploadAsk<'a> {
 }
 
 /// Uploader name of products that an SP uploads itself: no reviewer has this name.
-fn uploader(sp: SpId) -> String {
+pub(super) fn uploader(sp: SpId) -> String {
     format!("sp:{sp}")
 }
 
@@ -77,7 +77,7 @@ pub(crate) async fn upload(State(api): State<ApiState>, call: ApiRequest) -> Ans
         ask.price.as_str(),
         ask.delivery_deadline_ms,
     );
-    products::record(&api, call.request(key, &ask), &own, Some(uploader(sp))).await
+    products::record(&api, call.request(key, &ask), &own, uploader(sp)).await
 }
 
 /// Upload a batch file of the SP's products.

@@ -96,14 +96,6 @@ pub(crate) struct RenewAsk<'a> {
     /// The document.
     #[serde(borrow)]
     document: DocumentWire<'a>,
-    /// The person who enters it.
-    #[serde(borrow)]
-    #[schema(value_type = String, max_length = 64, example = "lucy")]
-    entered_by: Str<'a>,
-    /// The second person who checked it.
-    #[serde(borrow)]
-    #[schema(value_type = String, max_length = 64, example = "rita")]
-    checked_by: Str<'a>,
 }
 
 /// An application with another document.
@@ -133,8 +125,9 @@ pub(crate) async fn renew(State(api): State<ApiState>, call: ApiRequest) -> Answ
     let (key, application): (_, SpApplicationId) = (call.key()?, call.id()?);
     let ask: RenewAsk<'_> = call.json()?;
     let document = Box::new(ask.document.understand()?);
-    let by = text::person("entered_by", ask.entered_by.as_str())?;
-    let checked_by = text::person("checked_by", ask.checked_by.as_str())?;
+    let by = call.staff_name()?;
+    // The state machine fills in the checker at the approval.
+    let checked_by = String::new();
     if let Some(elsewhere) = api.elsewhere(application.province()) {
         return api.pass_on(&call, elsewhere).await;
     }

@@ -69,10 +69,6 @@ pub(crate) struct AdmissionAsk<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{8,32}$", example = "440100012345")]
     settlement_account: Secret<'a>,
-    /// The person who enters it; must not approve it.
-    #[serde(borrow)]
-    #[schema(value_type = String, max_length = 64, example = "lucy")]
-    entered_by: Str<'a>,
 }
 
 /// An SP that is to be admitted, or was.
@@ -194,7 +190,7 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
     };
     let documents = ask.documents.iter().map(DocumentWire::understand).collect::<Result<Vec<_>, _>>()?;
     let bank = text::text("settlement_bank", ask.settlement_bank.as_str(), text::NAME_CHARS_MAX)?;
-    let by = text::person("entered_by", ask.entered_by.as_str())?;
+    let by = call.staff_name()?;
     let account = field::bank_account("settlement_account", ask.settlement_account.reveal())?;
     let safe = api.pin_safe()?;
     let number: SealedBankAccount = safe.seal_bank_account(&name, account, &*api.context.seams.random);

@@ -31,7 +31,7 @@ const GRADES: [(&str, RiskGrade); 3] =
 /// A review decision on an SP's application.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = ReviewSpApplication, example = json!({ "decision": "approve", "risk_grade": "b", "reviewed_by": "bob" }))]
+#[schema(as = ReviewSpApplication, example = json!({ "decision": "approve", "risk_grade": "b" }))]
 pub(crate) struct ReviewAsk<'a> {
     /// `approve` or `reject`.
     #[serde(borrow)]
@@ -45,10 +45,6 @@ pub(crate) struct ReviewAsk<'a> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, max_length = 200)]
     reason: Option<Str<'a>>,
-    /// The reviewer; not whoever entered it.
-    #[serde(borrow)]
-    #[schema(value_type = String, max_length = 64, example = "rita")]
-    reviewed_by: Str<'a>,
 }
 
 /// Approve or reject an SP application.
@@ -71,7 +67,7 @@ pub(crate) async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Ans
         (false, _, Some(reason)) => Verdict::Reject(reason),
         (false, _, None) => return Err(Problem::field(EdgeCode::MissingField, "reason", "required to reject")),
     };
-    let by = text::person("reviewed_by", ask.reviewed_by.as_str())?;
+    let by = call.staff_name()?;
     if let Some(elsewhere) = api.elsewhere(application.province()) {
         return api.pass_on(&call, elsewhere).await;
     }

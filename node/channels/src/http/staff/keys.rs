@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use axum::extract::State;
-use mpss_config::Callers;
-use mpss_core::caller::{CallerRequest, Who};
+use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::Verb;
 use mpss_domain::command::Reseal;
@@ -80,12 +79,6 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     Ok(answer::found(&NodeKeys::of(&api)))
 }
 
-/// Trusted callers may do everything that they could before, and this is not among it.
-fn check_is_node(api: &ApiState, call: &ApiRequest) -> Result<(), Problem> {
-    let is_node = matches!(call.caller.who, Who::Replica(_)) || api.context.settings.door.callers == Callers::Loopback;
-    if is_node { call.key().map(drop) } else { Err(EdgeCode::CredentialNeeded.into()) }
-}
-
 /// The root's answer.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -104,7 +97,7 @@ struct InstallCa {
     responses((status = 200, description = "Written and in force", body = NodeKeys)),
 )]
 async fn install(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    check_is_node(&api, &call)?;
+    call.key()?;
     let (ask, refused) =
         (call.json::<InstallCa>()?, |why: String| Problem::detailed(EdgeCode::ClusterChangeRefused, why));
     let own = api.context.certificates.clone().ok_or_else(|| refused("tls.dir is empty".to_owned()))?;
@@ -133,7 +126,7 @@ struct Resealed {
     responses((status = 200, description = "Done", body = Resealed)),
 )]
 async fn reseal(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    check_is_node(&api, &call)?;
+    call.key()?;
     let ((), context) = (call.no_body()?, &api.context);
     let (cipher, random) = (context.pins.clone().ok_or(EdgeCode::VaultClosed)?, context.seams.random.clone());
     let state = context.replica.read_linearizable(Clone::clone).await.map_err(RequestError::from)?;

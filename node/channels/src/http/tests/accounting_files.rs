@@ -32,7 +32,7 @@ impl Shop {
 
     /// The file that is closed now.
     async fn close_file(&self, key: &str) -> Value {
-        self.post("/v1/cdr-files/close", key, json!({ "by": "mei" })).await.is(200).json()
+        self.post("/v1/cdr-files/close", key, json!({})).await.is(200).json()
     }
 
     fn folder_of(&self, name: &str) -> PathBuf {

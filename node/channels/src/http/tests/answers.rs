@@ -51,7 +51,7 @@ async fn an_account_lives_from_opening_to_closing() {
     }
     assert!(account["opened_at"].as_str().unwrap().ends_with('Z'));
 
-    let top_up = json!({"method": "cash", "amount": "12.3", "agent_id": "agent-1"});
+    let top_up = json!({"method": "cash", "amount": "12.3"});
     let told = shop.post(&format!("/v1/accounts/{id}/top-ups"), "top-up", top_up).await.is(201);
     assert!(index(&told) > opened);
     let body = told.json();
@@ -72,7 +72,7 @@ async fn an_account_lives_from_opening_to_closing() {
     assert_eq!(told.json()["status"], "active");
 
     let tier = format!("/v1/subscribers/{msisdn}/tier");
-    let checked = json!({"tier": "full", "checked_by": "counter-7"});
+    let checked = json!({"tier": "full"});
     let told = shop.ask(Asking::change("PUT", tier, "checked", &checked)).await.is(200);
     assert_eq!((&told.json()["msisdn"], &told.json()["tier"]), (&json!(msisdn), &json!("full")));
     let nobody = format!("/v1/subscribers/{}/tier", local(77));
@@ -88,7 +88,7 @@ async fn an_account_lives_from_opening_to_closing() {
     assert_eq!(statement["entries"].as_array().unwrap().len(), 1, "{statement}");
     assert_eq!(statement["entries"][0]["kind"], "top_up");
 
-    let close = json!({"payment_password": "518274", "pay_out_agent": "agent-1"});
+    let close = json!({"payment_password": "518274", "pay_out": true});
     let told = shop.post(&format!("/v1/accounts/{id}/close"), "close", close).await.is(200);
     assert_eq!((&told.json()["status"], &told.json()["paid_out"]), (&json!("closed"), &json!("12.30")));
     let shown = shop.get(&format!("/v1/accounts/{id}")).await.is(200).json();
@@ -108,7 +108,7 @@ async fn a_product_goes_from_upload_to_sale_and_back() {
     assert_eq!(shown["admitted_at"], told.json()["admitted_at"]);
 
     let upload = json!({
-        "sp_id": sp, "title": "双色球", "application": "lottery", "scope": "local", "price": "2.00", "uploaded_by": "alice",
+        "sp_id": sp, "title": "双色球", "application": "lottery", "scope": "local", "price": "2.00",
     });
     let told = shop.post("/v1/products", "upload", upload.clone()).await.is(201);
     index(&told);
@@ -116,11 +116,9 @@ async fn a_product_goes_from_upload_to_sale_and_back() {
     assert_eq!((&told.json()["status"], &told.json()["delivery_deadline_ms"]), (&json!("in_review"), &json!(60_000)));
 
     let path = |step: &str| format!("/v1/products/{product}/{step}");
-    let own = json!({"decision": "approve", "reviewed_by": "alice"});
-    shop.post(&path("review"), "own", own).await.problem(422, "reviewed_by_uploader");
-    // Whoever gives no name may be alice as well.
-    shop.post(&path("review"), "nobody", json!({"decision": "approve"})).await.problem(422, "reviewer_unnamed");
-    let reject = json!({"decision": "reject", "reason": "no picture", "reviewed_by": "bob"});
+    let own = json!({"decision": "approve"});
+    shop.post_as("dev-reviewer", &path("review"), "own", own).await.problem(422, "reviewed_by_uploader");
+    let reject = json!({"decision": "reject", "reason": "no picture"});
     assert_eq!(shop.post(&path("review"), "reject", reject).await.is(200).json()["status"], "rejected");
     let shown = shop.get(&format!("/v1/products/{product}")).await.is(200).json();
     assert_eq!((&shown["rejected_because"], &shown["version"]), (&json!("no picture"), &json!(1)));
@@ -129,7 +127,7 @@ async fn a_product_goes_from_upload_to_sale_and_back() {
     better["price"] = json!("3.00");
     let change = Asking::change("PUT", format!("/v1/products/{product}"), "change", &better);
     assert_eq!(shop.ask(change).await.is(200).json()["status"], "in_review");
-    let approve = json!({"decision": "approve", "reviewed_by": "bob"});
+    let approve = json!({"decision": "approve"});
     assert_eq!(shop.post(&path("review"), "approve", approve).await.is(200).json()["status"], "approved");
     let told = shop.ask(Asking::post(path("publish"), "publish", &Value::Null).body("")).await.is(200);
     assert_eq!(told.json()["status"], "published");
@@ -249,8 +247,10 @@ async fn an_order_is_reversed_whole() {
     buy.as_object_mut().unwrap().remove("account_kind");
     buy["account_id"] = json!(account);
     let id = shop.post("/v1/orders", "buy", buy).await.is(201).json()["order_id"].as_str().unwrap().to_owned();
-    let reversal = json!({"reason": "the bus was cancelled", "asked_by": "sp"});
-    let told = shop.post(&format!("/v1/orders/{id}/reversal"), "reverse", reversal).await.is(200);
+    let reversal = json!({"reason": "the bus was cancelled"});
+    let sp = shop.trial.order(id.parse().unwrap()).sp;
+    mpss_core::staff::built_in::add_sp_user(&shop.trial.context, sp).await.unwrap();
+    let told = shop.post_as("dev-sp", &format!("/v1/orders/{id}/reversal"), "reverse", reversal).await.is(200);
     assert_eq!(told.json()["status"], "reversed");
     assert_eq!(shop.get(&format!("/v1/accounts/{account}")).await.json()["balance"], "10.00");
     let statement = shop.get(&format!("/v1/accounts/{account}/statement")).await.is(200).json();
@@ -323,7 +323,7 @@ async fn a_statement_is_paged_back_without_gap_and_bounded_by_time() {
     let shop = Shop::open().await;
     let account = shop.account(1, 0).await;
     for n in 1..=7 {
-        let top_up = json!({"method": "cash", "amount": format!("{n}.00"), "agent_id": "a"});
+        let top_up = json!({"method": "cash", "amount": format!("{n}.00")});
         shop.post(&format!("/v1/accounts/{account}/top-ups"), &format!("t{n}"), top_up).await.is(201);
     }
     let path = format!("/v1/accounts/{account}/statement");

@@ -26,7 +26,7 @@ impl Shop {
     }
 
     async fn fund(&self, sp: &str, amount: &str) -> Told {
-        let body = json!({"amount": amount, "direction": "in", "by": "finance-07"});
+        let body = json!({"amount": amount, "direction": "in"});
         self.post(&format!("/v1/sps/{sp}/prize-pool"), &format!("fund-{amount}"), body).await
     }
 }
@@ -34,7 +34,7 @@ impl Shop {
 fn award(sp: &str, order: &str, reference: &str, prize: &str) -> Value {
     json!({
         "sp_id": sp, "reference": reference, "order_id": order, "msisdn": local(1).to_string(), "prize": prize,
-        "account_kind": "virtual", "by": "clerk",
+        "account_kind": "virtual",
     })
 }
 
@@ -71,7 +71,7 @@ async fn a_bet_is_awarded_and_then_stands() {
     shop.post(&reversal, "reverse", json!({"reason": "no"})).await.problem(422, "order_awarded");
     let pool = shop.get(&format!("/v1/sps/{sp}/prize-pool")).await.is(200).json();
     assert_eq!(pool["balance"], "95.00");
-    let out = json!({"amount": "95.01", "direction": "out", "by": "finance-07"});
+    let out = json!({"amount": "95.01", "direction": "out"});
     shop.post(&format!("/v1/sps/{sp}/prize-pool"), "out", out).await.problem(422, "pool_too_small");
     shop.get("/v1/awards/W20260101120000000-44-00001").await.problem(404, "award_not_found");
 }
@@ -106,10 +106,10 @@ async fn a_large_prize_is_taxed_and_two_people_give_it() {
     let asked = shop.post("/v1/awards", "award", award(&sp, &order, "L-1", "30.01")).await.is(201).json();
     assert_eq!((&asked["status"], &asked["tax"]), (&json!("awaiting_approval"), &json!("6.00")));
     let path = format!("/v1/awards/{}/decision", asked["award_id"].as_str().unwrap());
-    let decide = |key: &'static str, by: &'static str| shop.post(&path, key, json!({"approved": true, "by": by}));
-    decide("same", "clerk").await.problem(422, "approved_by_asker");
-    decide("boss", "boss").await.is(200);
-    decide("late", "boss").await.problem(422, "wrong_award_status");
+    let decide = |key: &'static str, token: &'static str| shop.post_as(token, &path, key, json!({"approved": true}));
+    decide("same", "dev-finance").await.problem(422, "approved_by_asker");
+    decide("boss", "dev-finance-2").await.is(200);
+    decide("late", "dev-finance-2").await.problem(422, "wrong_award_status");
     // What was said first is said again, although it has been paid since.
     let again = shop.post("/v1/awards", "award", award(&sp, &order, "L-1", "30.01")).await.is(201).json();
     assert_eq!(again, asked);
@@ -133,7 +133,7 @@ async fn a_file_is_taken_line_by_line_and_may_come_again() {
          L-5,{second},{winner},4.00,virtual\n"
     );
     let send = |key: &str| {
-        let path = format!("/v1/sps/{sp}/award-files?by=clerk");
+        let path = format!("/v1/sps/{sp}/award-files");
         shop.ask(Asking::post(path, key, &json!({})).header("content-type", "text/csv").body(file.clone()))
     };
     let told = send("file").await.is(200).json();
@@ -156,8 +156,6 @@ async fn a_file_is_taken_line_by_line_and_may_come_again() {
         let asking = Asking::post(path, "raw", &json!({})).header("content-type", "text/csv");
         shop.ask(asking.body(body.to_owned()))
     };
-    assert_eq!(raw(&path, "reference\n").await.problem(400, "missing_field").as_deref(), Some("by"));
-    let path = format!("{path}?by=clerk");
     let short = raw(&path, "reference,msisdn\nL-9,1\n").await;
     assert_eq!(short.problem(400, "missing_field").as_deref(), Some("order_id"));
     raw(&path, "").await.problem(400, "invalid_text");
@@ -171,7 +169,7 @@ async fn a_file_is_taken_line_by_line_and_may_come_again() {
     assert_eq!(told, [(&json!(2), &json!("invalid_id")), (&json!(4), &json!("invalid_text"))], "{lines}");
     let json = Asking::post(path.clone(), "json", &json!({}));
     shop.ask(json).await.problem(415, "unsupported_media_type");
-    let elsewhere = "/v1/sps/S20260101120000000-44-00001/award-files?by=clerk";
+    let elsewhere = "/v1/sps/S20260101120000000-44-00001/award-files";
     raw(elsewhere, "reference\n").await.problem(404, "sp_not_found");
 }
 

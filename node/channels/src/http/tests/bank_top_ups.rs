@@ -256,11 +256,10 @@ async fn what_is_no_top_up_by_bank_card_is_refused_by_its_field() {
         (with("amount", json!("1.001")), "invalid_amount", "amount"),
         (with("payment_password", json!("12345")), "invalid_password", "payment_password"),
         (with("card_pin", json!("730955118842907716")), "conflicting_fields", "card_pin"),
-        (with("agent_id", json!("a")), "conflicting_fields", "agent_id"),
     ] {
         assert_eq!(here.ask(&alice, "key", body).await.problem(400, code).as_deref(), Some(field));
     }
-    let cash = json!({"method": "cash", "amount": "1.00", "agent_id": "a", "payment_password": RIGHT});
+    let cash = json!({"method": "cash", "amount": "1.00", "payment_password": RIGHT});
     let told = here.ask(&alice, "key", cash).await;
     assert_eq!(told.problem(400, "conflicting_fields").as_deref(), Some("payment_password"));
     assert_eq!(here.shop.trial.commands(), before, "something moved");
@@ -283,7 +282,7 @@ async fn the_journal_keeps_what_a_top_up_is_settled_by() {
     let (account, _) = here.subscriber(1, false).await;
     let taken = here.ask(&account, "card", by_bank("50.00")).await.is(202);
     assert_eq!(here.came_to(&taken).await["status"], "credited");
-    let cash = json!({"method": "cash", "amount": "1.00", "agent_id": "agent-7"});
+    let cash = json!({"method": "cash", "amount": "1.00"});
     here.ask(&account, "cash", cash).await.is(201);
     let reference = "20260101000042".to_owned();
     let pushed = command::PushTopUp { msisdn: local(1), amount: Money::yuan(2), reference: reference.clone() };
@@ -299,7 +298,7 @@ async fn the_journal_keeps_what_a_top_up_is_settled_by() {
             _ => None,
         })
         .collect();
-    assert_eq!(sources, [TopUpSource::Agent("agent-7".into()), TopUpSource::Bank(reference)]);
+    assert_eq!(sources, [TopUpSource::Agent("counter".into()), TopUpSource::Bank(reference)]);
     let settled = journal.iter().find_map(|record| match &record.body {
         JournalBody::CallSettles { reference, on, .. } => Some((record.at, reference.clone(), *on)),
         _ => None,

@@ -1,7 +1,5 @@
 //! Batches of orders, and the short answer that they share with a single one.
 
-use mpss_config::Callers;
-
 use super::*;
 
 const PATH: &str = "/v1/order-batches";
@@ -131,14 +129,10 @@ async fn when_time_is_over_a_line_under_way_is_unknown_and_one_not_begun_is_not_
 
 #[tokio::test(start_paused = true)]
 async fn a_batch_is_no_way_around_the_rate_of_an_address() {
-    let trial = Trial::start_with(|settings| {
-        (settings.door.callers, settings.door.address_requests_per_second) = (Callers::Proved, 1)
-    })
-    .await;
+    let trial = Trial::start_with(|settings| settings.door.address_requests_per_second = 1).await;
     let (context, product) = (trial.context.clone(), trial.product(Scope::Local).await.to_string());
     let (home, options) = (Home::new(context.clone()), HttpOptions::new(&context.settings.door, Arc::new(String::new)));
-    let (.., client) =
-        crate::http::router_and_client(context.clone(), home.clone(), Serving::new(context, home), options);
+    let client = api(context.clone(), home.clone(), Serving::new(context, home), options);
     let guesses = batch((0..200).map(|last| (format!("k{last}"), purchase(last, &product))));
     let words = words(&ask(&client.door(crate::http::Door::Public), Asking::post(PATH, "k", &guesses)).await.is(200));
     assert_eq!((words[0].as_str(), words[199].as_str()), ("account_not_found", "too_many_requests"));

@@ -158,9 +158,13 @@ async fn what_is_no_card_is_refused_and_never_repeated() {
     assert_eq!(desk.shop.elsewhere.calls().len(), 1);
     // Without a bank that is told there is nobody to ask; without a key nothing is sealed.
     let nobody = desk.shop.beside(|context| context.rails.bank_notices = None);
-    ask(&nobody, Asking::post("/v1/bindings", "n", &binding_request(1, CARD))).await.problem(422, "rail_unavailable");
+    ask(&nobody, Asking::post("/v1/bindings", "n", &binding_request(1, CARD)).subscriber(local(1)))
+        .await
+        .problem(422, "rail_unavailable");
     let open = desk.shop.beside(|context| context.pins = None);
-    ask(&open, Asking::post("/v1/bindings", "n", &binding_request(1, CARD))).await.problem(422, "vault_closed");
+    ask(&open, Asking::post("/v1/bindings", "n", &binding_request(1, CARD)).subscriber(local(1)))
+        .await
+        .problem(422, "vault_closed");
 }
 
 #[tokio::test(start_paused = true)]

@@ -38,16 +38,16 @@ async fn what_is_described_is_served_and_nothing_else_is() {
     for (path, item) in document["paths"].as_object().unwrap() {
         let concrete = path.replace("{id}", "x").replace("{msisdn}", "x");
         for method in ["GET", "POST", "PUT", "PATCH", "DELETE"] {
-            let told =
-                shop.ask(Asking::change(method, concrete.clone(), "k", &Value::Null).without("content-type")).await;
+            let asking = Asking::change(method, concrete.clone(), "k", &Value::Null).without("content-type");
+            let told = shop.ask(asking.anonymous()).await;
             let described = item.get(method.to_lowercase()).is_some();
             assert_ne!(told.status, 404, "{method} {path} is described and not served");
             assert_eq!(told.status != 405, described, "{method} {path}: {}", told.status);
-            // On loopback only partners prove themselves, and those whose operations are about their own rows as staff.
+            // Metrics need no token on loopback.
             let operation = &item[method.to_lowercase()];
             let signed = operation["x-mpss-act"][0] == "partner.call"
-                || operation["tags"][0] == "staff" && operation["security"][0].is_object();
-            assert_eq!(told.status == 401, signed, "{method} {path} without a signature: {}", told.status);
+                || operation["security"][0].is_object() && path != "/metrics";
+            assert_eq!(told.status == 401, signed, "{method} {path} without a credential: {}", told.status);
         }
     }
 }
@@ -353,9 +353,11 @@ async fn samples_of_requests_are_of_good_form() {
             "awards" => 'W',
             "adjustments" => 'J',
             "settlements" => 'N',
+            "acts" => 'M',
             _ => 'Q',
         };
-        let id = format!("{letter}20260101120000000-44-00001");
+        let is_named = matches!(path.split('/').nth(2), Some("channels" | "people" | "tokens"));
+        let id = if is_named { "sample".to_owned() } else { format!("{letter}20260101120000000-44-00001") };
         let path = path.replace("{id}", &id).replace("{msisdn}", &local(1).to_string());
         let path = path.replace("{counterparty}", "bank").replace("{name}", "canonical");
         let body: Value = serde_json::from_str(sample).unwrap();

@@ -73,8 +73,8 @@ async fn a_cancelled_draw_gives_every_bet_its_money_back() {
     let balance = async || shop.get(&format!("/v1/accounts/{account}")).await.is(200).json()["balance"].clone();
     assert_eq!(balance().await, "98.00");
 
-    let cancel = json!({"draw_id": "26130", "cancelled_by": "clerk-3"});
-    let unknown = json!({"draw_id": "26131", "cancelled_by": "clerk-3"});
+    let cancel = json!({"draw_id": "26130"});
+    let unknown = json!({"draw_id": "26131"});
     shop.post(&format!("{path}/cancel"), "unknown", unknown).await.problem(404, "draw_unknown");
     let told = shop.post(&format!("{path}/cancel"), "cancel", cancel.clone()).await.is(200);
     assert_eq!((&told.json()["product_id"], &told.json()["draw_id"]), (&json!(product), &json!("26130")));

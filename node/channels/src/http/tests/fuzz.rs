@@ -62,7 +62,7 @@ fn json_value() -> impl Strategy<Value = Value> {
 }
 
 /// The fields that exist somewhere.
-const FIELDS: [&str; 30] = [
+const FIELDS: [&str; 29] = [
     "msisdn",
     "kind",
     "payment_password",
@@ -72,11 +72,10 @@ const FIELDS: [&str; 30] = [
     "tier",
     "language",
     "until",
-    "pay_out_agent",
+    "pay_out",
     "method",
     "amount",
     "card_pin",
-    "agent_id",
     "name",
     "notice_url",
     "sp_id",
@@ -152,7 +151,8 @@ fn asking() -> impl Strategy<Value = Asking> {
     (proptest::sample::select(routes), nasty_text(), body(), media, key).prop_map(
         |((method, path), hole, body, media, key)| {
             let hole: String = hole.bytes().map(|byte| format!("%{byte:02X}")).collect();
-            let asking = Asking { method, path: path.replace("{}", &hole), headers: Vec::new(), body };
+            let asking =
+                Asking { method, path: path.replace("{}", &hole), headers: Vec::new(), body, subscriber: None };
             asking.header("content-type", media).header("idempotency-key", key)
         },
     )

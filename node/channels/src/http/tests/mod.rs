@@ -9,10 +9,11 @@ use axum::Router;
 use axum::body::Body;
 use axum::http::{HeaderMap, Request, StatusCode};
 use http_body_util::BodyExt;
+use mpss_core::caller::{Caller, Proof, Who};
 use mpss_core::context::Context;
 use mpss_core::home::Home;
 use mpss_core::serving::Serving;
-use mpss_domain::{Money, ProvinceId, Scope};
+use mpss_domain::{Money, Msisdn, ProvinceId, Scope};
 use mpss_routing::peer::PeerDoor;
 use mpss_routing::wire::{self, PeerAnswer, PeerResult, SealKeyMessage};
 use mpss_routing::{Dispatch, DispatchOptions, PeerCall, PeerError, PeerReply, PeerTransport};
@@ -22,7 +23,7 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tower::ServiceExt;
 
-use super::{HttpOptions, router_with};
+use super::{Door, HttpOptions, api, development};
 use crate::proposals::proposals;
 
 mod accounting_files;
@@ -36,6 +37,7 @@ mod binding_requests;
 mod card_change;
 mod cold_rows;
 mod confirmations;
+mod development_mode;
 mod document;
 mod draws;
 mod finance;
@@ -62,6 +64,8 @@ mod upp;
 struct Shop {
     trial: Trial,
     router: Router,
+    /// The API for requests that other provinces forward.
+    forwarded: Router,
     elsewhere: Arc<Elsewhere>,
 }
 
@@ -114,16 +118,18 @@ struct Asking {
     path: String,
     headers: Vec<(&'static str, String)>,
     body: Vec<u8>,
+    /// The subscriber whose session the request has.
+    subscriber: Option<Msisdn>,
 }
 
 impl Asking {
     fn get(path: impl Into<String>) -> Self {
-        Self { method: "GET", path: path.into(), headers: Vec::new(), body: Vec::new() }
+        Self { method: "GET", path: path.into(), headers: Vec::new(), body: Vec::new(), subscriber: None }
     }
 
     fn change(method: &'static str, path: impl Into<String>, key: &str, body: &Value) -> Self {
         let headers = vec![("content-type", "application/json".to_owned()), ("idempotency-key", key.to_owned())];
-        Self { method, path: path.into(), headers, body: serde_json::to_vec(body).unwrap() }
+        Self { method, path: path.into(), headers, body: serde_json::to_vec(body).unwrap(), subscriber: None }
     }
 
     fn post(path: impl Into<String>, key: &str, body: &Value) -> Self {
@@ -134,6 +140,20 @@ impl Asking {
         self.headers.retain(|(known, _)| *known != name);
         self.headers.push((name, value.into()));
         self
+    }
+
+    /// Sends the request with this bearer token, once, without an approval.
+    fn token(self, token: &str) -> Self {
+        self.header("authorization", format!("Bearer {token}"))
+    }
+
+    /// Sends the request without a valid credential.
+    fn anonymous(self) -> Self {
+        self.header("authorization", "none")
+    }
+
+    fn subscriber(self, msisdn: Msisdn) -> Self {
+        Self { subscriber: Some(msisdn), ..self }
     }
 
     fn without(mut self, name: &str) -> Self {
@@ -147,14 +167,34 @@ impl Asking {
     }
 }
 
+/// Sends a request as the built-in users, unless it names its caller.
 async fn ask(router: &Router, asking: Asking) -> Told {
-    let mut request = Request::builder().method(asking.method).uri(asking.path);
-    for (name, value) in asking.headers {
+    let headers = asking.headers.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
+    let call = PeerCall { method: asking.method.to_owned(), path: asking.path, headers, body: asking.body.into() };
+    let reply = match asking.subscriber {
+        Some(msisdn) => send_once(router, call, Some(Caller::new(Who::Subscriber(msisdn), Proof::Session))).await,
+        None => {
+            development::send(call, |call| async { Ok::<_, ()>(send_once(router, call, None).await) }).await.unwrap()
+        }
+    };
+    let headers = reply.headers.iter().map(|(name, value)| (name.parse().unwrap(), value.parse().unwrap())).collect();
+    Told { status: StatusCode::from_u16(reply.status).unwrap(), headers, bytes: reply.body }
+}
+
+async fn send_once(router: &Router, call: PeerCall, caller: Option<Caller>) -> PeerReply {
+    let mut request = Request::builder().method(call.method.as_str()).uri(call.path);
+    for (name, value) in call.headers {
         request = request.header(name, value);
     }
-    let response = router.clone().oneshot(request.body(Body::from(asking.body)).unwrap()).await.unwrap();
-    let (parts, body) = response.into_parts();
-    Told { status: parts.status, headers: parts.headers, bytes: body.collect().await.unwrap().to_bytes() }
+    let mut request = request.body(Body::from(call.body)).unwrap();
+    caller.map(|caller| request.extensions_mut().insert(caller));
+    let (parts, body) = router.clone().oneshot(request).await.unwrap().into_parts();
+    let headers = parts.headers.iter().map(|(name, value)| (name.to_string(), value.to_str().unwrap().to_owned()));
+    PeerReply {
+        status: parts.status.as_u16(),
+        headers: headers.collect(),
+        body: body.collect().await.unwrap().to_bytes(),
+    }
 }
 
 impl Shop {
@@ -185,8 +225,8 @@ impl Shop {
         let mut options = HttpOptions::new(&context.settings.door, Arc::new(|| "# metrics\n".to_owned()));
         options.subscriber_requests_per_second = 0;
         change(&mut options);
-        let (router, _) = router_with(context, home, serving, options);
-        Self { trial, router, elsewhere }
+        let api = api(context, home, serving, options);
+        Self { trial, router: api.door(Door::Development), forwarded: api.door(Door::Forwarded), elsewhere }
     }
 
     /// The door of another node of the province, as it were.
@@ -196,11 +236,38 @@ impl Shop {
         let home = Home::new(context.clone());
         let serving = Serving::new(context.clone(), home.clone());
         let options = HttpOptions::new(&context.settings.door, Arc::new(|| "# metrics\n".to_owned()));
-        router_with(context, home, serving, options).0
+        api(context, home, serving, options).door(Door::Development)
     }
 
-    async fn ask(&self, asking: Asking) -> Told {
-        ask(&self.router, asking).await
+    /// Sends a request. Unless it names its caller, a subscriber's own data is requested by that subscriber, and everything
+    /// else by the built-in users.
+    async fn ask(&self, mut asking: Asking) -> Told {
+        let has = |header| asking.headers.iter().any(|(name, _)| *name == header);
+        let router = if has(mpss_routing::wire::FORWARDED_HEADER) { &self.forwarded } else { &self.router };
+        if development::accepts_subscriber_session(asking.method, &asking.path) && !has("authorization") {
+            asking.subscriber = asking.subscriber.or_else(|| self.owner(&asking)).or(Some(local(1)));
+        }
+        ask(router, asking).await
+    }
+
+    /// The owner of the row in the path, or else the subscriber that the request names.
+    fn owner(&self, asking: &Asking) -> Option<Msisdn> {
+        let (state, words) = (self.trial.context.replica.view(), asking.path.split(['/', '?', '=', '&']));
+        let of_word = |word: &str| {
+            (word.parse().ok())
+                .or_else(|| Some(state.account(word.parse().ok()?)?.msisdn))
+                .or_else(|| Some(state.order(word.parse().ok()?)?.msisdn))
+                .or_else(|| Some(state.transfer(word.parse().ok()?)?.payer))
+                .or_else(|| Some(state.recharge(word.parse().ok()?)?.msisdn))
+                .or_else(|| Some(state.bank_top_up(word.parse().ok()?)?.msisdn))
+                .or_else(|| Some(state.binding_request(word.parse().ok()?)?.msisdn))
+        };
+        let body: Value = serde_json::from_slice(&asking.body).unwrap_or_default();
+        words.chain(body["msisdn"].as_str()).find_map(of_word)
+    }
+
+    async fn post_as(&self, token: &str, path: &str, key: &str, body: Value) -> Told {
+        self.ask(Asking::post(path, key, &body).token(token)).await
     }
 
     async fn get(&self, path: &str) -> Told {

@@ -35,8 +35,8 @@ async fn a_change_that_takes_too_long_may_have_happened_a_question_did_not() {
     let told = shop.get(&format!("/v1/subscribers/{}", visitor(1))).await;
     told.problem(503, "deadline_passed");
     assert_eq!(told.header("mpss-not-done"), Some("1"));
-    let open = json!({"msisdn": visitor(1).to_string(), "kind": "virtual", "payment_password": RIGHT});
-    let told = shop.post("/v1/accounts", "k", open).await;
+    let told =
+        shop.post("/v1/accounts/A20260101120000000-51-00001/freeze", "k", json!({"payment_password": RIGHT})).await;
     told.problem(504, "outcome_unknown");
     assert_eq!((told.header("mpss-not-done"), &told.json()["retryable"]), (None, &json!(true)));
 }
@@ -45,7 +45,7 @@ async fn a_change_that_takes_too_long_may_have_happened_a_question_did_not() {
 async fn a_body_that_does_not_come_changes_nothing() {
     let shop = Shop::open_with(|options| options.body_deadline = Duration::from_millis(20)).await;
     let never = Body::from_stream(futures::stream::pending::<Result<bytes::Bytes, std::io::Error>>());
-    let request = Request::post("/v1/sps").header("idempotency-key", "k").header("content-type", "application/json");
+    let request = Request::post("/v1/orders").header("idempotency-key", "k").header("content-type", "application/json");
     let response = shop.router.clone().oneshot(request.body(never).unwrap()).await.unwrap();
     assert_eq!(response.status(), 408);
 }

@@ -16,20 +16,14 @@ fn elsewhere() -> Vec<(Asking, u8)> {
     });
     let mut national = order.clone();
     national["product_id"] = json!("G20260101120000000-00-00001");
-    let upload = json!({
-        "sp_id": "S20260101120000000-00-00001", "title": "t", "application": "lottery", "scope": "national", "price": "1.00",
-    });
-    let open = json!({"msisdn": visitor(1).to_string(), "kind": "virtual", "payment_password": RIGHT});
     let send = json!({
         "payer_msisdn": visitor(1).to_string(), "payee_msisdn": local(1).to_string(), "amount": "1.00",
         "payment_password": RIGHT,
     });
     let password = json!({"payment_password": RIGHT});
     let id = |letter: char| format!("{letter}20260101120000000-51-00001");
-    let top_up = json!({"method": "cash", "amount": "1.00", "agent_id": "a"});
     let by_bank = json!({"method": "bank_card", "amount": "1.00", "payment_password": RIGHT});
     vec![
-        (Asking::post("/v1/accounts", "k", &open), 51),
         (Asking::get(format!("/v1/accounts/{}", id('A'))), 51),
         (Asking::get(format!("/v1/accounts/{}/statement?limit=5", id('A'))), 51),
         (
@@ -41,7 +35,6 @@ fn elsewhere() -> Vec<(Asking, u8)> {
             ),
             51,
         ),
-        (Asking::post(format!("/v1/accounts/{}/top-ups", id('A')), "k", &top_up), 51),
         (Asking::post(format!("/v1/accounts/{}/top-ups", id('A')), "k", &by_bank), 51),
         (Asking::get(format!("/v1/top-ups/{}", id('U'))).header("prefer", "wait=5"), 51),
         (Asking::post(format!("/v1/accounts/{}/freeze", id('A')), "k", &password), 51),
@@ -51,16 +44,8 @@ fn elsewhere() -> Vec<(Asking, u8)> {
         (Asking::post("/v1/orders", "k", &order), 51),
         (Asking::post("/v1/orders", "k", &national), 0),
         (Asking::get(format!("/v1/orders/{}", id('O'))).header("prefer", "wait=5"), 51),
-        (Asking::post(format!("/v1/orders/{}/reversal", id('O')), "k", &json!({"reason": "r"})), 51),
-        (Asking::post(format!("/v1/orders/{}/refunds", id('O')), "k", &json!({"amount": "1.00", "reason": "r"})), 51),
-        (Asking::post(format!("/v1/orders/{}/delivery", id('O')), "k", &json!({"result": "refused"})), 51),
         (Asking::post("/v1/transfers", "k", &send), 51),
         (Asking::get(format!("/v1/transfers/{}", id('T'))), 51),
-        (Asking::post("/v1/products", "k", &upload), 0),
-        (Asking::get(format!("/v1/products/{}", id('G'))), 51),
-        (Asking::post(format!("/v1/products/{}/publish", id('G')), "k", &json!({})), 51),
-        (Asking::get(format!("/v1/sps/{}", id('S'))), 51),
-        (Asking::post(format!("/v1/sps/{}/suspend", id('S')), "k", &json!({})), 51),
     ]
 }
 
@@ -168,4 +153,30 @@ async fn a_visitors_order_is_taken_here_and_paid_at_home() {
     let again = shop.ask(make()).await.is(201);
     assert_eq!((again.bytes, again.headers.contains_key("idempotent-replayed")), (told.bytes, true));
     assert_eq!(shop.elsewhere.calls().len(), 1, "what is decided is not asked for again");
+}
+
+#[tokio::test(start_paused = true)]
+async fn staff_and_channel_requests_for_another_province_are_refused() {
+    let shop = Shop::open().await;
+    let id = |letter: char| format!("{letter}20260101120000000-51-00001");
+    let upload = json!({
+        "sp_id": "S20260101120000000-00-00001", "title": "t", "application": "lottery", "scope": "national", "price": "1.00",
+    });
+    let open = json!({"msisdn": visitor(1).to_string(), "kind": "virtual", "payment_password": RIGHT});
+    let top_up = json!({"method": "cash", "amount": "1.00"});
+    for asking in [
+        Asking::post("/v1/accounts", "k", &open),
+        Asking::post(format!("/v1/accounts/{}/top-ups", id('A')), "k", &top_up),
+        Asking::post(format!("/v1/orders/{}/reversal", id('O')), "k", &json!({"reason": "r"})),
+        Asking::post(format!("/v1/orders/{}/refunds", id('O')), "k", &json!({"amount": "1.00", "reason": "r"})),
+        Asking::post(format!("/v1/orders/{}/delivery", id('O')), "k", &json!({"result": "refused"})),
+        Asking::post("/v1/products", "k", &upload),
+        Asking::get(format!("/v1/products/{}", id('G'))),
+        Asking::post(format!("/v1/products/{}/publish", id('G')), "k", &json!({})),
+        Asking::get(format!("/v1/sps/{}", id('S'))),
+        Asking::post(format!("/v1/sps/{}/suspend", id('S')), "k", &json!({})),
+    ] {
+        shop.ask(asking).await.problem(403, "not_your_province");
+    }
+    assert!(shop.elsewhere.calls().is_empty());
 }

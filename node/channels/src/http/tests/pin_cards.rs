@@ -166,13 +166,13 @@ async fn what_is_no_batch_is_refused_by_its_field() {
     shop.post(&format!("/v1/orders/{order}/delivery"), "deliver", json!({"result": "accepted"})).await.is(200);
     let buyer = json!({"msisdn": local(1).to_string()});
     shop.post(&format!("/v1/orders/{order}/cards"), "look", buyer.clone()).await.problem(422, "not_from_vault");
+    let told = shop.post(&format!("/v1/orders/{order}/cards"), "o2", json!({"msisdn": "110"})).await;
+    assert_eq!(told.problem(400, "invalid_msisdn").as_deref(), Some("msisdn"));
 
     let (product, order) = ("G20260101120000000-44-00001", "O20260101120000000-44-00001");
     shop.post(&format!("/v1/products/{product}/cards"), "p", good).await.problem(404, "product_not_found");
     shop.get(&format!("/v1/products/{product}/stock")).await.problem(404, "product_not_found");
     shop.post(&format!("/v1/orders/{order}/cards"), "o", buyer).await.problem(404, "order_not_found");
-    let told = shop.post(&format!("/v1/orders/{order}/cards"), "o2", json!({"msisdn": "110"})).await;
-    assert_eq!(told.problem(400, "invalid_msisdn").as_deref(), Some("msisdn"));
 }
 
 #[tokio::test(start_paused = true)]
@@ -189,6 +189,7 @@ async fn without_the_key_nothing_is_loaded_and_nothing_counts_as_shown() {
 
     let order = shop.buy("buy", 1, &product).await;
     let look = Asking::post(format!("/v1/orders/{order}/cards"), "look", &json!({"msisdn": local(1).to_string()}));
+    let look = look.subscriber(local(1));
     ask(&closed, look.clone()).await.problem(422, "vault_closed");
     let wrong = shop.beside(|context| context.pins = Some(CardCipher::new(&[1; 32])));
     ask(&wrong, look.clone()).await.problem(500, "internal");

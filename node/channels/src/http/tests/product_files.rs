@@ -16,7 +16,7 @@ impl Shop {
     }
 
     async fn file_as(&self, content_type: &str, key: &str, query: &str, file: impl Into<Vec<u8>>) -> Told {
-        let path = format!("/v1/product-files?by=lucy{query}");
+        let path = format!("/v1/product-files?{}", query.trim_start_matches('&'));
         self.ask(Asking::post(path, key, &json!({})).header("content-type", content_type).body(file)).await
     }
 }
@@ -106,7 +106,7 @@ async fn each_line_of_a_file_has_its_own_end() {
     let shown = shop.get(&format!("/v1/products/{product}")).await.is(200).json();
     assert_eq!(
         (&shown["title"], &shown["status"], &shown["uploaded_by"], &shown["delivery_deadline_ms"]),
-        (&json!("one, two"), &json!("in_review"), &json!("lucy"), &json!(60_000))
+        (&json!("one, two"), &json!("in_review"), &json!("hua"), &json!(60_000))
     );
 
     // The same again: the same answers, and nothing that was not there.
@@ -156,10 +156,8 @@ async fn a_file_as_a_whole_is_refused_before_its_lines() {
     let other = "reference,title,application,scope,price\nr9,a,lottery,local,1.00\n";
     let (told, _) = lines(&shop.file("k", &query, other).await);
     assert_eq!(refused(&told), [(2, "duplicate_request", "-")]);
-    // An SP of another province: the file goes there as it came.
-    shop.file("k", &format!("&sp_id={}", sp.replace("-44-", "-51-")), good).await.is(404);
-    let (province, _, passed) = shop.elsewhere.calls().pop().unwrap();
-    assert_eq!((province.code(), &*passed.body), (51, good.as_bytes()));
+    // Staff act only in their own province.
+    shop.file("k", &format!("&sp_id={}", sp.replace("-44-", "-51-")), good).await.problem(403, "not_your_province");
 }
 
 #[tokio::test(start_paused = true)]

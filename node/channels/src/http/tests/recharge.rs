@@ -195,7 +195,6 @@ async fn what_is_no_top_up_by_card_is_refused_by_its_field() {
         (by_card("7309551188429077x"), 400, "invalid_value", "card_pin"),
         (json!({"method": "recharge_card", "card_pin": 730_955_118}), 400, "wrong_type", "card_pin"),
         (json!({"method": "recharge_card", "card_pin": PIN, "amount": "1.00"}), 400, "conflicting_fields", "amount"),
-        (json!({"method": "recharge_card", "card_pin": PIN, "agent_id": "a"}), 400, "conflicting_fields", "agent_id"),
         (json!({"method": "cheque", "card_pin": PIN}), 400, "invalid_choice", "method"),
         (
             json!({"method": "recharge_card", "card_pin": PIN, "payment_password": RIGHT}),

@@ -15,7 +15,7 @@ async fn each_field_of_each_request_is_checked_by_name() {
     let before = shop.trial.commands();
     let open = json!({"msisdn": "18900000001", "kind": "virtual", "payment_password": RIGHT});
     let change = json!({"payment_password": RIGHT, "daily_limit": "5.00"});
-    let top_up = json!({"method": "cash", "amount": "5.00", "agent_id": "a"});
+    let top_up = json!({"method": "cash", "amount": "5.00"});
     let password = json!({"payment_password": RIGHT});
     let sp = json!({"name": "n", "notice_url": "http://127.0.0.1:9/"});
     let upload = json!({"sp_id": "S20260101120000000-44-00001", "title": "t", "application": "lottery", "scope": "local", "price": "1.00"});
@@ -67,7 +67,7 @@ async fn each_field_of_each_request_is_checked_by_name() {
             &top_up,
             "agent_id",
             json!("a\u{0}"),
-            "invalid_text",
+            "unknown_field",
         ),
         (
             "POST",
@@ -94,14 +94,7 @@ async fn each_field_of_each_request_is_checked_by_name() {
             json!(739_164),
             "wrong_type",
         ),
-        (
-            "POST",
-            "/v1/accounts/A20260101120000000-44-00001/close",
-            &password,
-            "pay_out_agent",
-            json!(" "),
-            "invalid_text",
-        ),
+        ("POST", "/v1/accounts/A20260101120000000-44-00001/close", &password, "pay_out", json!(" "), "wrong_type"),
         ("POST", "/v1/sps", &sp, "name", json!("\u{202E}n"), "invalid_text"),
         ("POST", "/v1/sps", &sp, "name", json!("n".repeat(65)), "invalid_text"),
         ("POST", "/v1/sps", &sp, "notice_url", json!("file:///etc/passwd"), "invalid_url"),
@@ -112,7 +105,7 @@ async fn each_field_of_each_request_is_checked_by_name() {
         ("POST", "/v1/products", &upload, "price", json!("0.001"), "invalid_amount"),
         ("POST", "/v1/products", &upload, "delivery_deadline_ms", json!(0), "out_of_range"),
         ("POST", "/v1/products", &upload, "delivery_deadline_ms", json!(-1), "wrong_type"),
-        ("POST", "/v1/products", &upload, "uploaded_by", json!("\n"), "invalid_text"),
+        ("POST", "/v1/products", &upload, "uploaded_by", json!("alice"), "unknown_field"),
         (
             "POST",
             "/v1/products/G20260101120000000-44-00001/review",
@@ -139,7 +132,7 @@ async fn each_field_of_each_request_is_checked_by_name() {
             &reversal,
             "asked_by",
             json!("me"),
-            "invalid_choice",
+            "unknown_field",
         ),
         ("POST", "/v1/orders/O20260101120000000-44-00001/refunds", &refund, "amount", json!("1,00"), "invalid_amount"),
         (
@@ -202,12 +195,8 @@ async fn each_field_of_each_request_is_checked_by_name() {
     shop.ask(nothing).await.problem(400, "nothing_to_change");
     let reject = shop.post(&format!("{PRODUCT}/review"), "key", json!({"decision": "reject"})).await;
     assert_eq!(reject.problem(400, "missing_field").as_deref(), Some("reason"));
-    for field in ["amount", "agent_id"] {
-        let mut body = top_up.clone();
-        body.as_object_mut().unwrap().remove(field);
-        let told = shop.post(&format!("{ACCOUNT}/top-ups"), "key", body).await;
-        assert_eq!(told.problem(400, "missing_field").as_deref(), Some(field));
-    }
+    let told = shop.post(&format!("{ACCOUNT}/top-ups"), "key", json!({"method": "cash"})).await;
+    assert_eq!(told.problem(400, "missing_field").as_deref(), Some("amount"));
     for body in [
         json!({"method": "recharge_card", "card_pin": "730955118842907716"}),
         json!({"method": "bank_card", "amount": "1.00", "payment_password": RIGHT}),
@@ -355,7 +344,7 @@ async fn rules_refuse_by_name_and_say_what_they_know() {
     shop.post("/v1/accounts", "4", open).await.problem(422, "account_kind_unsupported");
     let open = json!({"msisdn": "13999999999", "kind": "virtual", "payment_password": RIGHT});
     shop.post("/v1/accounts", "5", open).await.problem(422, "unknown_number");
-    let zero = json!({"method": "cash", "amount": "0.00", "agent_id": "a"});
+    let zero = json!({"method": "cash", "amount": "0.00"});
     shop.post(&format!("/v1/accounts/{account}/top-ups"), "6", zero).await.problem(422, "amount_out_of_range");
     let close = json!({"payment_password": RIGHT});
     shop.post(&format!("/v1/accounts/{account}/close"), "7", close).await.problem(422, "balance_remains");

@@ -30,9 +30,9 @@ async fn every_change_can_be_asked_for_again_later() {
     let account = account["account_id"].as_str().unwrap().to_owned();
     let opened = shop.ask(make_open()).await;
 
-    let top_up = json!({"method": "cash", "amount": "50.00", "agent_id": "a"});
+    let top_up = json!({"method": "cash", "amount": "50.00"});
     let path = format!("/v1/accounts/{account}/top-ups");
-    let other = json!({"method": "cash", "amount": "50.01", "agent_id": "a"});
+    let other = json!({"method": "cash", "amount": "50.01"});
     twice(&shop, 201, || Asking::post(path.clone(), "top-up", &top_up), Some(other)).await;
 
     let product = shop.product(Scope::Local).await;
@@ -83,7 +83,7 @@ async fn every_change_can_be_asked_for_again_later() {
     for (make, told) in [(make_open(), opened), (make_buy(), bought), (make_refund(), refunded)] {
         assert_eq!(shop.ask(make).await.bytes, told.bytes);
     }
-    let close = json!({"payment_password": RIGHT, "pay_out_agent": "a"});
+    let close = json!({"payment_password": RIGHT, "pay_out": true});
     twice(&shop, 200, || Asking::post(format!("/v1/accounts/{account}/close"), "close", &close), None).await;
 }
 
@@ -124,9 +124,8 @@ async fn white_space_order_and_the_password_do_not_make_another_request() {
     let account = shop.account(1, 0).await;
     let path = format!("/v1/accounts/{account}/top-ups");
     let ask = |body: &'static str| Asking::post(path.clone(), "k", &Value::Null).body(body);
-    let first = shop.ask(ask(r#"{"method":"cash","amount":"1.00","agent_id":"a"}"#)).await.is(201);
-    let again =
-        shop.ask(ask(" {\n\"agent_id\" : \"\\u0061\", \"amount\":\"1.00\",\t\"method\":\"cash\"} ")).await.is(201);
+    let first = shop.ask(ask(r#"{"method":"cash","amount":"1.00"}"#)).await.is(201);
+    let again = shop.ask(ask(" {\n\"amount\" : \"\\u0031.00\",\t\"method\":\"cash\"} ")).await.is(201);
     assert_eq!((again.bytes, again.headers.contains_key("idempotent-replayed")), (first.bytes, true));
 
     let freeze = |digits: &str| {

@@ -94,7 +94,7 @@ async fn the_audit_shows_what_became_of_each_text() {
     assert_eq!((&row["status"], &row["reason"]), (&json!("failed"), &json!("UNDELIV 069")));
     assert!(row["final_at"].is_string());
     assert_eq!((&listed["totals"]["failed"], &listed["totals"]["waiting"]), (&json!(1), &json!(2)));
-    let totals = shop.get("/v1/texts").await.is(200).json();
+    let totals = shop.ask(Asking::get("/v1/texts").token("dev-service")).await.is(200).json();
     assert_eq!((totals["texts"].as_array().unwrap().len(), &totals["totals"]["failed"]), (0, &json!(1)));
     assert_eq!(shop.get("/v1/texts?msisdn=1").await.problem(400, "invalid_msisdn").as_deref(), Some("msisdn"));
 }

@@ -382,13 +382,13 @@ async fn an_sp_gives_prizes_for_bets_of_its_own() {
     let accept = Asking::post(format!("/v1/sp/orders/{bet}/delivery"), "d", &json!({"result": "accepted"}));
     shop.as_sp(&partner, accept).await.is(200);
     for sp in [&partner.sp, &other.sp] {
-        let body = json!({"amount": "100.00", "direction": "in", "by": "finance-07"});
+        let body = json!({"amount": "100.00", "direction": "in"});
         shop.post(&format!("/v1/sps/{sp}/prize-pool"), &format!("fund-{sp}"), body).await.is(200);
     }
     let award = || {
         let body = json!({
             "reference": "L-1", "order_id": bet, "msisdn": local(1).to_string(), "prize": "5.00",
-            "account_kind": "virtual", "by": "clerk",
+            "account_kind": "virtual",
         });
         Asking::post("/v1/sp/awards", "award", &body)
     };

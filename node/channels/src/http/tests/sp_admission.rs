@@ -8,8 +8,7 @@ const ACCOUNT: &str = "4402739160058812";
 fn application() -> Value {
     json!({
         "name": "Pearl River Lottery", "notice_url": "http://sp.example/", "contact_name": "李雷",
-        "contact_phone": "020-87654321", "settlement_bank": "中国工商银行", "settlement_account": ACCOUNT,
-        "entered_by": "lucy", "documents": [
+        "contact_phone": "020-87654321", "settlement_bank": "中国工商银行", "settlement_account": ACCOUNT, "documents": [
             {"kind": "trade_permit", "number": "B-1", "file": "permit.pdf", "valid_until": "2099-01-31"},
             {"kind": "business_licence", "number": "A-1", "file": "licence.pdf", "valid_until": "2099-12-31",
              "sha256": "ab".repeat(32)},
@@ -55,13 +54,13 @@ async fn an_sp_is_admitted_by_somebody_else_and_its_account_is_seen_by_nobody() 
     }
     let review = format!("{path}/review");
     let decide = async |key: &str, body: Value| shop.post(&review, key, body).await;
-    let approve = |by: &str| json!({"decision": "approve", "risk_grade": "b", "reviewed_by": by});
-    let told = decide("1", json!({"decision": "approve", "reviewed_by": "rita"})).await;
+    let approve = || json!({"decision": "approve", "risk_grade": "b"});
+    let told = decide("1", json!({"decision": "approve"})).await;
     assert_eq!(told.problem(400, "missing_field").as_deref(), Some("risk_grade"));
-    decide("2", json!({"decision": "reject", "reviewed_by": "rita"})).await.problem(400, "missing_field");
-    decide("3", approve("lucy")).await.problem(422, "admitted_by_asker");
-    let admitted = decide("4", approve("rita")).await.is(200).json();
-    decide("5", approve("rita")).await.problem(422, "sp_application_over");
+    decide("2", json!({"decision": "reject"})).await.problem(400, "missing_field");
+    shop.post_as("dev-reviewer", &review, "3", approve()).await.problem(422, "admitted_by_asker");
+    let admitted = decide("4", approve()).await.is(200).json();
+    decide("5", approve()).await.problem(422, "sp_application_over");
     let sp = admitted["sp_id"].as_str().unwrap();
     let shown = shop.get(&format!("/v1/sps/{sp}")).await.is(200).json();
     assert_eq!((&shown["risk_grade"], &shown["status"]), (&json!("b"), &json!("active")));
@@ -76,16 +75,15 @@ async fn an_sp_is_admitted_by_somebody_else_and_its_account_is_seen_by_nobody() 
     // What is due, and what comes in its place.
     assert_eq!(shop.get("/v1/sp-documents").await.is(200).json()["documents"], json!([]));
     let document = json!({"kind": "agreement", "number": "C-1", "file": "c.pdf", "valid_until": "2098-01-31"});
-    let renew = async |key: &str, checked: &str, until: &str| {
+    let renew = async |key: &str, until: &str| {
         let mut document = document.clone();
         document["valid_until"] = json!(until);
-        let body = json!({"document": document, "entered_by": "lucy", "checked_by": checked});
+        let body = json!({"document": document});
         shop.post(&format!("{path}/documents"), key, body).await
     };
-    renew("r1", "lucy", "2098-01-31").await.problem(422, "admitted_by_asker");
-    renew("r2", "rita", "2020-01-31").await.problem(422, "document_expired");
+    renew("r2", "2020-01-31").await.problem(422, "document_expired");
     let today = shop.trial.context.replica.read(|state| state.now().business_day().to_string());
-    renew("r3", "rita", &today).await.is(200);
+    renew("r3", &today).await.is(200);
     let due = shop.get("/v1/sp-documents?due_within_days=1").await.is(200).json();
     let due = due["documents"].as_array().unwrap();
     assert_eq!((due.len(), &due[0]["document"]["kind"], &due[0]["over"]), (1, &json!("agreement"), &json!(false)));

@@ -40,9 +40,9 @@ async fn a_bet_is_awarded_once_however_often_a_batch_names_it() {
     let bet = shop.bought(&partner, "bet").await;
     let accept = Asking::post(format!("/v1/sp/orders/{bet}/delivery"), "d", &json!({"result": "accepted"}));
     shop.as_sp(&partner, accept).await.is(200);
-    let fund = json!({"amount": "100.00", "direction": "in", "by": "finance-07"});
+    let fund = json!({"amount": "100.00", "direction": "in"});
     shop.post(&format!("/v1/sps/{}/prize-pool", partner.sp), "fund", fund).await.is(200);
-    let award = |reference: &str| json!({"reference": reference, "order_id": bet, "msisdn": local(1).to_string(), "prize": "5.00", "account_kind": "virtual", "by": "clerk"});
+    let award = |reference: &str| json!({"reference": reference, "order_id": bet, "msisdn": local(1).to_string(), "prize": "5.00", "account_kind": "virtual"});
     let lines = batch([("a", award("L-1")), ("b", award("L-2")), ("a", award("L-1"))]);
     let told = shop.as_sp(&partner, Asking::post("/v1/sp/award-batches", "k", &lines)).await.is(200);
     assert_eq!(words(&told), ["accepted", "already_awarded", "accepted"]);

@@ -392,7 +392,7 @@ async fn a_virtual_account_that_the_upp_keeps_is_opened_and_paid_from() {
     let shown = here.shop.get(&format!("/v1/accounts/{id}")).await.is(200).json();
     assert!(shown.get("balance").is_none(), "{shown}");
     assert_eq!(here.balance(&old).await, "50.00");
-    let top_up = json!({"method": "cash", "amount": "1.00", "agent_id": "a"});
+    let top_up = json!({"method": "cash", "amount": "1.00"});
     let told = here.shop.post(&format!("/v1/accounts/{id}/top-ups"), "t-1", top_up).await;
     told.problem(422, "account_kind_unsupported");
     here.upp.accounts.temper.behave(Manner { next: vec![Trouble::AnswerLost], ..Manner::default() });
@@ -500,7 +500,8 @@ async fn an_order_from_before_the_payer_moved_is_with_the_home_of_then() {
         let now = here.shop.trial.context.seams.clock.wall_ms();
         let signature = mpss_secrets::shared_key_signature::signed(&KEY, now, method, &target, &bytes);
         let asking = if method == "GET" { Asking::get(target) } else { Asking::post(target, "late", body) };
-        here.shop.ask(asking.header("mpss-signature", signature).header("mpss-former-home", "1")).await
+        let asking = asking.header("mpss-forwarded", "51").header("mpss-former-home", "1");
+        here.shop.ask(asking.header("mpss-signature", signature)).await
     };
     let told = former("GET", format!("/v1/upp/payments/N2?msisdn={}", visitor(1)), &Value::Null).await;
     assert_eq!(told.is(200).json()["status"], "captured");

@@ -52,10 +52,11 @@ pub(super) async fn cards(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Fa
     stage.may_not_buy(&other, Purchase::of(&shelf.game_card, 1), "out_of_stock").await?;
     let path = format!("/v1/orders/{}/cards", order.id);
     let by = |person: &crate::demo::cast::Person| json!({ "msisdn": person.msisdn.to_string() });
-    let refused = stage.caller.post(&doors, &path, &by(&other)).await?;
-    stage.refused(&Stage::who(&other), "wants to see the card", "not_the_buyer", &refused);
-    let first = stage.caller.post(&doors, &path, &by(&local)).await?;
-    let again = stage.caller.post(&doors, &path, &by(&local)).await?;
+    let refused = stage.session_of(&other).await?.post(&doors, &path, &by(&other)).await?;
+    stage.refused(&Stage::who(&other), "wants to see the card", "order_not_found", &refused);
+    let buyer = stage.session_of(&local).await?;
+    let first = buyer.post(&doors, &path, &by(&local)).await?;
+    let again = buyer.post(&doors, &path, &by(&local)).await?;
     let (Some(first), Some(again)) = (stage.must(&who, "looks", first), stage.must(&who, "looks again", again)) else {
         return Ok(());
     };
@@ -116,7 +117,7 @@ pub(super) async fn tickets(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), 
     let (who, doors) = (Stage::who(&local), stage.doors(shelf.play.place));
     let Some(order) = stage.buys(&local, Purchase::of(&shelf.play, 2)).await? else { return Ok(()) };
     let path = format!("/v1/orders/{}/tickets?msisdn={}", order.id, local.msisdn);
-    let shown = stage.caller.get(&doors, &path).await?;
+    let shown = stage.session_of(&local).await?.get(&doors, &path).await?;
     let Some(shown) = stage.must(&who, "looks at the tickets", shown) else { return Ok(()) };
     let codes: Vec<String> =
         list(&shown.body["tickets"]).filter_map(|ticket| ticket["code"].as_str()).map(str::to_owned).collect();

@@ -18,13 +18,13 @@ pub(super) async fn play(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Fai
     let award = |reference: &str| {
         json!({
             "sp_id": shelf.lottery.sp, "reference": reference, "order_id": bet.id,
-            "msisdn": local.msisdn.to_string(), "prize": yuan(PRIZE), "account_kind": "virtual", "by": "draw-office",
+            "msisdn": local.msisdn.to_string(), "prize": yuan(PRIZE), "account_kind": "virtual",
         })
     };
     let early = stage.caller.post(&doors, "/v1/awards", &award("D-1")).await?;
     stage.refused("南粤彩票", "awards a prize without a pool", "pool_too_small", &early);
     let pool = format!("/v1/sps/{}/prize-pool", shelf.lottery.sp);
-    let body = json!({ "amount": yuan(POOL), "direction": "in", "by": "finance-1" });
+    let body = json!({ "amount": yuan(POOL), "direction": "in" });
     let funded = stage.caller.post(&doors, &pool, &body).await?;
     let Some(funded) = stage.must("南粤彩票", "funds its pool", funded) else { return Ok(()) };
     stage.good("南粤彩票", &format!("pays {} into its prize pool", yuan(POOL)), None, funded.took);

@@ -90,7 +90,7 @@ async fn put_on_sale(stage: &mut Stage<'_>, offer: &Offer) -> Result<Option<Prod
     }
     let body = json!({
         "sp_id": admitted.text("sp_id"), "title": offer.title, "application": offer.application, "scope": offer.scope,
-        "price": yuan(offer.price), "delivery_deadline_ms": offer.delivery_deadline_ms, "uploaded_by": "uploader-1",
+        "price": yuan(offer.price), "delivery_deadline_ms": offer.delivery_deadline_ms,
     });
     let uploaded = stage.caller.post(&doors, "/v1/products", &body).await?;
     took += uploaded.took;
@@ -98,12 +98,12 @@ async fn put_on_sale(stage: &mut Stage<'_>, offer: &Offer) -> Result<Option<Prod
     let id = uploaded.text("product_id").to_owned();
     let review = format!("/v1/products/{id}/review");
     if offer.scope == "local" && offer.sp == "lotto" {
-        let body = json!({ "decision": "approve", "reviewed_by": "uploader-1" });
-        let answer = stage.caller.post(&doors, &review, &body).await?;
+        let body = json!({ "decision": "approve" });
+        let answer = stage.caller.with_token("dev-reviewer").post(&doors, &review, &body).await?;
         stage.refused(offer.sp_name, "reviews its own upload", "reviewed_by_uploader", &answer);
     }
     let steps = [
-        (review, json!({ "decision": "approve", "reviewed_by": "reviewer-1" }), "is reviewed"),
+        (review, json!({ "decision": "approve" }), "is reviewed"),
         (format!("/v1/products/{id}/publish"), json!({}), "is published"),
     ];
     for (path, body, what) in steps {

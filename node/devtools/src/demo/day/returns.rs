@@ -63,7 +63,8 @@ pub(super) async fn refund(
         }
         tokio::time::sleep(crate::demo::nation::LOOK_PAUSE).await;
     }
-    stage.moved(buyer.msisdn, amount, 1);
+    // One SMS reports the money, and one names the maker and the checker.
+    stage.moved(buyer.msisdn, amount, 2);
     let place = order.place;
     let what = format!("gets {} of order {} back from {}", yuan(amount), order.id, place.name_zh());
     stage.good(&who, &what, Some(amount), begun.elapsed());

@@ -71,7 +71,7 @@ async fn top_up(map: &Map, caller: &Caller, buyer: &Person) {
     let wallet =
         accounts.filter(|account| account["kind"] == "virtual").find_map(|account| account["account_id"].as_str());
     if let Some(account) = wallet {
-        let body = json!({ "method": "cash", "amount": yuan(TOP_UP), "agent_id": "agent-1" });
+        let body = json!({ "method": "cash", "amount": yuan(TOP_UP) });
         let _ = caller.post(&doors, &format!("/v1/accounts/{account}/top-ups"), &body).await;
     }
 }

@@ -148,7 +148,7 @@ impl Site {
     async fn signs_in_subscriber(&self) -> Result<Response, String> {
         let mut why = String::new();
         for (place, (_, msisdn)) in self.subscribers.iter().enumerate().skip(self.subscriber.load(Relaxed)) {
-            match self.signs_in("/sign-in", &[("msisdn", msisdn), ("payment_password", PASSWORD)]).await {
+            match self.signs_in(Map::portals, "/sign-in", &[("msisdn", msisdn), ("payment_password", PASSWORD)]).await {
                 Ok(response) => {
                     self.subscriber.store(place, Relaxed);
                     return Ok(response);
@@ -161,10 +161,15 @@ impl Site {
     }
 
     /// Signs somebody in at a portal of Guangdong, as a browser does: the form's page, then the form.
-    async fn signs_in(&self, path: &str, fields: &[(&str, &str)]) -> Result<Response, Unable> {
+    async fn signs_in(
+        &self,
+        urls: fn(&Map, ProvinceId) -> Vec<String>,
+        path: &str,
+        fields: &[(&str, &str)],
+    ) -> Result<Response, Unable> {
         let place = ProvinceId::new(SP_PROVINCE).expect("a province of the demo");
         let mut why = Unable::from("there is no portal".to_owned());
-        for portal in self.map.portals(place) {
+        for portal in urls(&self.map, place) {
             match self.signs_in_at(&portal, path, fields).await {
                 Ok(response) => return Ok(response),
                 Err(unable) => why = unable,
@@ -211,16 +216,16 @@ async fn show(State(site): State<Site>, headers: HeaderMap) -> Response {
 }
 
 async fn be(State(site): State<Site>, Path(who): Path<String>) -> Response {
-    let people = site.map.people();
-    let password =
-        |name: &str| people.iter().find(|(known, ..)| *known == name).map_or("", |(_, password, _)| password);
     let done = match who.as_str() {
         "subscriber" => site.signs_in_subscriber().await,
-        "seller" | "reviewer" | "maker" | "checker" => {
-            let fields = [("name", who.as_str()), ("password", password(&who))];
-            site.signs_in("/people/sign-in", &fields).await.map_err(|unable| unable.why)
+        role => {
+            let users = [("seller", "zhu"), ("reviewer", "lin"), ("maker", "cai"), ("checker", "jin")];
+            let Some((_, name)) = users.into_iter().find(|(known, _)| *known == role) else {
+                return StatusCode::NOT_FOUND.into_response();
+            };
+            let signed_in = site.signs_in(Map::urls, "/operator/sign-in", &[("built_in", name)]).await;
+            signed_in.map_err(|unable| unable.why)
         }
-        _ => return StatusCode::NOT_FOUND.into_response(),
     };
     done.unwrap_or_else(|why| (StatusCode::BAD_GATEWAY, why).into_response())
 }

@@ -35,12 +35,11 @@ pub(super) async fn open(nation: &Nation, caller: &Caller) -> Result<Vec<Ware>, 
     ] {
         let body = json!({
             "sp_id": sp, "title": title, "application": application, "scope": scope, "price": yuan(price),
-            "uploaded_by": "seller",
         });
         let uploaded = caller.post(&doors, "/v1/products", &body).await?;
         let id = uploaded.text("product_id").to_owned();
         let path = format!("/v1/products/{id}");
-        let approve = json!({ "decision": "approve", "reviewed_by": "reviewer-1" });
+        let approve = json!({ "decision": "approve" });
         let reviewed = caller.post(&doors, &format!("{path}/review"), &approve).await?;
         let published = caller.post(&doors, &format!("{path}/publish"), &json!({})).await?;
         if let Some(refused) = [uploaded, reviewed, published].iter().find(|answer| !answer.is_done()) {

@@ -13,7 +13,7 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use crate::http::accounting::rows;
-use crate::http::accounting::second_person::{DecisionAsk, person};
+use crate::http::accounting::second_person::DecisionAsk;
 use crate::http::accounts::unexpected;
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
@@ -45,9 +45,6 @@ struct AdjustAsk {
     /// The SP that bears a difference which names none.
     #[schema(example = "S20260101120000000-44-00001")]
     sp_id: Option<String>,
-    /// The maker; proved staff need not give it.
-    #[schema(value_type = String, required = true, max_length = 64, example = "cai")]
-    by: Option<String>,
 }
 
 /// An adjustment, as a request has left it.
@@ -168,7 +165,7 @@ async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let decision =
         |id: &String| Ok(Decision { difference: field::id("difference_ids", id)?, way, note: note.clone(), sp });
     let decisions = ask.difference_ids.iter().map(decision).collect::<Result<_, Problem>>()?;
-    let verb = Verb::Adjust(Adjust { decisions, by: person(&call, ask.by.as_deref())? });
+    let verb = Verb::Adjust(Adjust { decisions, by: call.staff_name()? });
     adjusted(&api, call.request(key, &ask), verb).await.map(made)
 }
 
@@ -230,7 +227,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 )]
 async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, adjustment, ask): (_, AdjustmentId, DecisionAsk) = (call.key()?, call.id()?, call.json()?);
-    let (approved, by) = (ask.approves()?, person(&call, ask.by.as_deref())?);
+    let (approved, by) = (ask.approves()?, call.staff_name()?);
     if let Some(elsewhere) = api.elsewhere(adjustment.province()) {
         return api.pass_on(&call, elsewhere).await;
     }
@@ -253,9 +250,6 @@ struct ReversalAsk {
     /// The reason, for the record.
     #[schema(max_length = 200, example = "the bank has found it")]
     note: Option<String>,
-    /// The maker; proved staff need not give it.
-    #[schema(value_type = String, required = true, max_length = 64, example = "cai")]
-    by: Option<String>,
 }
 
 /// Propose to undo an adjustment.
@@ -268,7 +262,7 @@ struct ReversalAsk {
 )]
 async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, adjustment, ask): (_, AdjustmentId, ReversalAsk) = (call.key()?, call.id()?, call.json()?);
-    let (note, by) = (note(ask.note.as_deref())?, person(&call, ask.by.as_deref())?);
+    let (note, by) = (note(ask.note.as_deref())?, call.staff_name()?);
     if let Some(elsewhere) = api.elsewhere(adjustment.province()) {
         return api.pass_on(&call, elsewhere).await;
     }

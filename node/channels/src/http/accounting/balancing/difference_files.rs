@@ -17,7 +17,6 @@ use utoipa_axum::routes;
 
 use super::adjustments::{self, AdjustmentMoved};
 use crate::http::accounting::rows;
-use crate::http::accounting::second_person::person;
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
@@ -123,12 +122,11 @@ fn possible(state: &ProvinceState, lines: &[Line]) -> Vec<Decision> {
 /// without a way. Up to 20 000 lines and 8 MiB. After a 503 or 504 send it again with the same key.
 #[utoipa::path(
     post, path = "/v1/difference-files", tag = "accounting", operation_id = "send_difference_file",
-    params(("by" = String, Query, description = "The maker; proved staff need not give it", example = "cai")),
     request_body(content = String, content_type = "text/csv"),
     responses((status = 200, description = "A result for each line", body = DifferenceFileResult)),
 )]
 async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let (key, by) = (call.key()?, person(&call, call.query(&["by"])?.get("by"))?);
+    let (key, by, _) = (call.key()?, call.staff_name()?, call.query(&[])?);
     call.media_type("text/csv")?;
     let content_type = call.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let (content_type, bytes) = (content_type.to_owned(), call.body.clone());

@@ -15,7 +15,7 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::rows;
-use super::second_person::{DecisionAsk, person};
+use super::second_person::DecisionAsk;
 use crate::http::accounts::unexpected;
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
@@ -155,9 +155,6 @@ struct SettleAsk {
     /// The last day; it must be cut. The first is the day after those that are settled.
     #[schema(format = Date, example = "2026-11-23")]
     upto_day: String,
-    /// The maker; proved staff need not give it.
-    #[schema(value_type = String, required = true, max_length = 64, example = "cai")]
-    by: Option<String>,
 }
 
 /// Draw a settlement.
@@ -172,7 +169,7 @@ async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let verb = Verb::Settle(Settle {
         counterparty: field::id("counterparty", &ask.counterparty)?,
         upto_day: rows::day("upto_day", &ask.upto_day)?,
-        by: person(&call, ask.by.as_deref())?,
+        by: call.staff_name()?,
     });
     let (mut row, reply) = settled(&api, call.request(key, &ask), verb).await?;
     let waited = !std::mem::take(&mut row.decided_by).is_empty() || row.status == SettlementStatus::Drawn;
@@ -254,7 +251,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 )]
 async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, settlement, ask): (_, SettlementId, DecisionAsk) = (call.key()?, call.id()?, call.json()?);
-    let (approved, by) = (ask.approves()?, person(&call, ask.by.as_deref())?);
+    let (approved, by) = (ask.approves()?, call.staff_name()?);
     if let Some(elsewhere) = api.elsewhere(settlement.province()) {
         return api.pass_on(&call, elsewhere).await;
     }

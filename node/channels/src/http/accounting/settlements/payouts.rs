@@ -15,7 +15,6 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::SettlementBody;
-use crate::http::accounting::second_person::person;
 use crate::http::accounting::{download, rows};
 use crate::http::accounts::unexpected;
 use crate::http::answer;
@@ -47,9 +46,6 @@ struct InstructAsk {
     /// `pain.001.001.09` as when not given, `pain.001` for short, or `csv`.
     #[schema(example = "csv")]
     format: Option<String>,
-    /// Who releases it; proved staff need not give it.
-    #[schema(value_type = String, required = true, max_length = 64, example = "cai")]
-    by: Option<String>,
 }
 
 /// An instruction to the bank, without its account numbers.
@@ -150,7 +146,7 @@ async fn instruct(State(api): State<ApiState>, call: ApiRequest) -> Answer {
             .format
             .as_deref()
             .map_or(Ok(PayoutFormat::Pain001), |word| field::choice("format", word, &FORMATS))?,
-        by: person(&call, ask.by.as_deref())?,
+        by: call.staff_name()?,
     });
     // Nothing is marked as sent by a node that could not write the file.
     api.pin_safe()?;
@@ -181,9 +177,6 @@ struct ResultAsk {
     /// `paid` or `returned`.
     #[schema(example = "paid")]
     result: String,
-    /// Who records it; proved staff need not give it.
-    #[schema(value_type = String, required = true, max_length = 64, example = "cai")]
-    by: Option<String>,
 }
 
 /// Record the bank's word on a payout.
@@ -197,8 +190,7 @@ struct ResultAsk {
 async fn record(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, settlement, ask): (_, SettlementId, ResultAsk) = (call.key()?, call.id()?, call.json()?);
     let results = [SettlementStatus::Paid, SettlementStatus::Returned];
-    let (status, by) =
-        (rows::word("result", &ask.result, &results, SettlementStatus::name)?, person(&call, ask.by.as_deref())?);
+    let (status, by) = (rows::word("result", &ask.result, &results, SettlementStatus::name)?, call.staff_name()?);
     if let Some(elsewhere) = api.elsewhere(settlement.province()) {
         return api.pass_on(&call, elsewhere).await;
     }

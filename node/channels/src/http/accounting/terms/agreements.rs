@@ -48,7 +48,7 @@ impl With {
 /// The terms with a counterparty. What a change leaves out is as usual for that counterparty.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = Agreement, example = json!({"authority": "theirs", "their_cut": "23:00", "settle": {"delay_days": 1}, "by": "cai"}))]
+#[schema(as = Agreement, example = json!({"authority": "theirs", "their_cut": "23:00", "settle": {"delay_days": 1}}))]
 struct AgreementWire {
     /// As in the path.
     counterparty: Option<String>,
@@ -95,9 +95,6 @@ struct AgreementWire {
     payer: Option<String>,
     /// Their settlement.
     settle: Option<SettleWire>,
-    /// The maker of a change; required where callers are not proved.
-    #[schema(max_length = 32)]
-    by: Option<String>,
     /// In the answer to a change or a decision: `awaiting_approval`, `approved` or `rejected`.
     status: Option<String>,
     /// In those answers: the act of the change.
@@ -243,7 +240,7 @@ async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (with, wire) = (With::of(&call)?.counterparty, call.json::<AgreementWire>()?);
     let terms = Terms::Agreement(with.clone());
     let make = |state: &ProvinceState| Ok(Verb::SetAgreement(Box::new(wire.understand(state, with)?)));
-    terms.change(&api, &call, (&wire, wire.by.as_deref()), make).await
+    terms.change(&api, &call, &wire, make).await
 }
 
 /// Approve or reject a new version of an agreement.

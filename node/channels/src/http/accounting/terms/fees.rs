@@ -24,7 +24,7 @@ pub(super) fn routes() -> OpenApiRouter<ApiState> {
 /// What an SP pays, and with whom it shares.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = FeePlan, example = json!({"rules": [{"ppm": 6000, "min_fen": 1}], "by": "cai"}))]
+#[schema(as = FeePlan, example = json!({"rules": [{"ppm": 6000, "min_fen": 1}]}))]
 struct FeePlanWire {
     /// As in the path.
     #[schema(example = "S20260101120000000-44-00001")]
@@ -41,9 +41,6 @@ struct FeePlanWire {
     /// Who has how much of what the fee leaves: up to eight SPs, in parts that sum to a million.
     #[serde(default)]
     shares: Vec<ShareWire>,
-    /// The maker of a change; required where callers are not proved.
-    #[schema(max_length = 32)]
-    by: Option<String>,
     /// In the answer to a question: the plan that counts today, or null.
     #[schema(value_type = Option<Object>)]
     in_force: Option<Map<String, Value>>,
@@ -174,7 +171,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (sp, wire) = (call.id()?, call.json::<FeePlanWire>()?);
     let make = |state: &ProvinceState| Ok(Verb::SetFeePlan(Box::new(wire.understand(state, sp)?)));
-    Terms::FeePlan(sp).change(&api, &call, (&wire, wire.by.as_deref()), make).await
+    Terms::FeePlan(sp).change(&api, &call, &wire, make).await
 }
 
 /// Approve or reject a fee plan.

@@ -23,7 +23,7 @@ pub(super) fn routes() -> OpenApiRouter<ApiState> {
 /// How a counterparty's files are read.
 #[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = Layout, example = json!({"text": "# The keys of config/layouts/canonical.toml", "by": "cai"}))]
+#[schema(as = Layout, example = json!({"text": "# The keys of config/layouts/canonical.toml"}))]
 struct LayoutWire {
     /// As in the path.
     name: Option<String>,
@@ -31,9 +31,6 @@ struct LayoutWire {
     version: Option<u32>,
     /// TOML.
     text: String,
-    /// The maker of a change; required where callers are not proved.
-    #[schema(max_length = 32)]
-    by: Option<String>,
     /// In the answer to a change or a decision: `awaiting_approval`, `approved` or `rejected`.
     status: Option<String>,
     /// In those answers: the act of the change.
@@ -81,13 +78,12 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     put, path = "/v1/layouts/{name}", tag = "accounting", operation_id = "set_layout",
     params(
         ("name" = String, Path, description = "The layout", pattern = "^[A-Za-z0-9_.-]{1,32}$", example = "our_bank"),
-        ("by" = Option<String>, Query, description = "The maker, when the body is TOML", example = "cai"),
     ),
     request_body(content((LayoutWire = "application/json"), (String = "text/plain"))),
     responses((status = 202, description = "Waits for a second person", body = LayoutWire)),
 )]
 async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let (name, query) = (name(&call)?, call.query(&["by"])?);
+    let (name, _) = (name(&call)?, call.query(&[])?);
     let wire = if call.media_type("application/json").is_ok() {
         call.json()?
     } else {
@@ -104,7 +100,7 @@ async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
         Layout::parse(&wire.text).map_err(|error| unsound(error.to_string()))?;
         Ok(Verb::SetLayout(Box::new(SetLayout { name, text: wire.text.clone() })))
     };
-    Terms::Layout(name).change(&api, &call, (&wire, wire.by.as_deref().or(query.get("by"))), make).await
+    Terms::Layout(name).change(&api, &call, &wire, make).await
 }
 
 /// Approve or reject a layout.

@@ -1,13 +1,12 @@
 //! Terms: agreements, fee plans, the accounting policy, layouts and payout accounts. A change of any of them waits as an act
-//! for a second person (accounting 7.3), also where callers are not proved: then the door asks in the name that it is given.
+//! for a second person (accounting 7.3).
 
 use axum::http::StatusCode;
-use mpss_config::Callers;
 use mpss_core::request_error::accepted;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::command::{AskAct, DecideAct};
-use mpss_domain::staff::{ActStatus, Actor, AskedAct};
+use mpss_domain::command::DecideAct;
+use mpss_domain::staff::{ActStatus, AskedAct};
 use mpss_domain::{ActId, LayoutName, Outcome, ProvinceId, Refusal, SpId, State, Verb};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -16,10 +15,10 @@ use utoipa_axum::router::OpenApiRouter;
 
 use super::{rows, second_person};
 use crate::http::accounts::unexpected;
+use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
-use crate::http::{answer, encoded};
-use crate::intake::{EdgeCode, Problem, field};
+use crate::intake::{Problem, field};
 
 mod agreements;
 mod fees;
@@ -100,18 +99,14 @@ impl Terms {
         self,
         api: &ApiState,
         call: &ApiRequest,
-        (ask, by): (&(impl Serialize + Sync), Option<&str>),
+        ask: &(impl Serialize + Sync),
         make: impl FnOnce(&State) -> Result<Verb, Problem>,
     ) -> Answer {
-        let (key, by) = (call.key()?, actor(api, call, by)?);
+        let key = call.key()?;
         if let Some(elsewhere) = api.elsewhere(self.province()) {
             return api.pass_on(call, elsewhere).await;
         }
-        let mut verb = make(&self.state(api).await?)?;
-        // The request of proved staff becomes an act by itself.
-        if call.caller.rights().is_none() {
-            verb = Verb::AskAct(Box::new(AskAct { by, reason: String::new(), verb }));
-        }
+        let verb = make(&self.state(api).await?)?;
         let reply = api.context.propose(&call.request(key, ask), verb).await?;
         let Outcome::ActWaits(act) = reply.outcome else { return Err(unexpected(&accepted(reply)?)) };
         let state = rows::after(api, &reply).await?;
@@ -122,7 +117,7 @@ impl Terms {
     /// Decides the newest change of them that waits, or the one that the request names.
     async fn decide(self, api: &ApiState, call: &ApiRequest) -> Answer {
         let (key, ask) = (call.key()?, call.json::<ApprovalAsk>()?);
-        let (approved, by) = (second_person::approves(&ask.decision)?, actor(api, call, ask.by.as_deref())?);
+        let (approved, by) = (second_person::approves(&ask.decision)?, call.staff()?.actor);
         let named: Option<ActId> = ask.act_id.as_deref().map(|id| field::id("act_id", id)).transpose()?;
         if let Some(elsewhere) = api.elsewhere(self.province()) {
             return api.pass_on(call, elsewhere).await;
@@ -154,18 +149,6 @@ fn shown(act: &AskedAct, status: &str) -> Value {
     body
 }
 
-/// The proved caller, or where callers are not proved the name that is given.
-fn actor(api: &ApiState, call: &ApiRequest, by: Option<&str>) -> Result<Actor, Problem> {
-    if call.caller.rights().is_some() || api.context.settings.door.callers == Callers::Proved {
-        return Ok(call.staff()?.actor);
-    }
-    let name = second_person::person(call, by)?;
-    // The names of acts are ASCII.
-    Actor::claimed(&name)
-        .or_else(|_| Actor::claimed(&encoded(&name)))
-        .map_err(|_| Problem::field(EdgeCode::InvalidText, "by", "at most 32 ASCII characters, or three Chinese ones"))
-}
-
 /// The second person's word on a change of terms.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -177,7 +160,4 @@ struct ApprovalAsk {
     /// The change that the checker has read; the newest that waits when not given.
     #[schema(example = "M20260101120000000-44-00001")]
     act_id: Option<String>,
-    /// The checker; proved staff need not give it. The maker may reject, and never approve.
-    #[schema(value_type = String, required = true, max_length = 32, example = "jin")]
-    by: Option<String>,
 }

@@ -31,7 +31,7 @@ pub(super) fn routes() -> OpenApiRouter<ApiState> {
 /// Another account to be paid into.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = SetPayoutAccount, example = json!({"name": "南粤彩票", "bank": "工商银行", "number": "440100012345", "by": "cai"}))]
+#[schema(as = SetPayoutAccount, example = json!({"name": "南粤彩票", "bank": "工商银行", "number": "440100012345"}))]
 struct AccountAsk<'a> {
     /// Its holder; when not given, that of the account before, else the SP's or the agent's name.
     #[schema(max_length = 64, example = "南粤彩票")]
@@ -43,9 +43,6 @@ struct AccountAsk<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{8,32}$", example = "440100012345")]
     number: Secret<'a>,
-    /// The maker; proved staff need not give it.
-    #[schema(value_type = String, required = true, max_length = 32, example = "cai")]
-    by: Option<String>,
 }
 
 /// The account that a counterparty is paid into.
@@ -118,7 +115,7 @@ async fn set_of(api: &ApiState, call: &ApiRequest, with: Counterparty) -> Answer
         let new = SetPayoutAccount { counterparty: with, account: PayoutAccount { holder, account } };
         Ok(Verb::SetPayoutAccount(Box::new(new)))
     };
-    terms.change(api, call, (&content, ask.by.as_deref()), make).await
+    terms.change(api, call, &content, make).await
 }
 
 /// Get the account that an SP is paid into.

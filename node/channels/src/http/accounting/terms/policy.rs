@@ -26,7 +26,7 @@ const YEAR_MS: u64 = 366 * 86_400_000;
 /// When CDR files end, which days banks work, and the bounds of clearing. What a change leaves out keeps its value.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = AccountingPolicy, example = json!({"records_max": 500, "holidays": ["2027-01-01"], "by": "cai"}))]
+#[schema(as = AccountingPolicy, example = json!({"records_max": 500, "holidays": ["2027-01-01"]}))]
 struct PolicyWire {
     /// Rises with each change: one that gives none, or that in force, gets the next. An older one is refused.
     version: Option<u64>,
@@ -53,9 +53,6 @@ struct PolicyWire {
     positions_due: Option<String>,
     /// The account that payouts are made from.
     custody_account: Option<CustodyWire>,
-    /// The maker of a change; required where callers are not proved.
-    #[schema(max_length = 32)]
-    by: Option<String>,
     /// In the answer to a change or a decision: `awaiting_approval`, `approved` or `rejected`.
     status: Option<String>,
     /// In those answers: the act of the change.
@@ -134,7 +131,7 @@ async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let wire: PolicyWire = call.json()?;
     let make =
         |state: &ProvinceState| Ok(Verb::SetAccountingPolicy(Box::new(wire.understand(state.accounting_policy())?)));
-    Terms::Policy.change(&api, &call, (&wire, wire.by.as_deref()), make).await
+    Terms::Policy.change(&api, &call, &wire, make).await
 }
 
 /// Approve or reject a change of the accounting policy.

@@ -51,26 +51,22 @@ impl Shop {
 async fn a_large_adjustment_and_its_undoing_take_two_people_each() {
     let shop = Shop::open_desk().await;
     let ids = shop.park(&[100_000]).await;
-    let asking = change(
-        "POST",
-        "/v1/adjustments",
-        json!({"difference_ids": ids, "way": "write_off", "note": "old", "by": "cai"}),
-    );
+    let asking = change("POST", "/v1/adjustments", json!({"difference_ids": ids, "way": "write_off", "note": "old"}));
     let made = shop.ask(asking.clone()).await.is(201);
     let (id, path) = (made.text("adjustment_id"), made.header("location").unwrap());
     assert_eq!(made.json(), json!({"adjustment_id": id, "status": "proposed", "fen": 100_000}));
     assert_eq!(shop.suspense().await, 100_000);
 
     let decision = format!("{path}/decision");
-    shop.send(&decision, word("approve", "Cai")).await.problem(422, "decided_by_maker");
-    assert_eq!(shop.send(&decision, word("approve", "jin")).await.is(200).text("status"), "posted");
+    shop.decide(&decision, "approve", MAKER).await.problem(422, "decided_by_maker");
+    assert_eq!(shop.decide(&decision, "approve", CHECKER).await.is(200).text("status"), "posted");
     assert_eq!(shop.suspense().await, 0);
     assert_eq!(shop.ask(asking).await.bytes, made.bytes);
 
-    let undoing = shop.send(&format!("{path}/reversal"), json!({"by": "jin"})).await.is(201);
+    let undoing = shop.ask(change("POST", &format!("{path}/reversal"), json!({})).token(CHECKER)).await.is(201);
     assert_eq!((undoing.text("status").as_str(), shop.suspense().await), ("proposed", json!(0)));
-    shop.send(&decision, word("approve", "jin")).await.problem(422, "decided_by_maker");
-    assert_eq!(shop.send(&decision, word("approve", "cai")).await.is(200).text("status"), "reversed");
+    shop.decide(&decision, "approve", CHECKER).await.problem(422, "decided_by_maker");
+    assert_eq!(shop.decide(&decision, "approve", MAKER).await.is(200).text("status"), "reversed");
     assert_eq!(shop.suspense().await, 100_000);
     let all = shop.get("/v1/adjustments").await.json();
     let names = [0, 1].map(|place| ["status", "by", "decided_by"].map(|field| &all["adjustments"][place][field]));
@@ -106,7 +102,7 @@ async fn a_file_decides_its_good_lines_as_one_list_and_refuses_the_others_by_lin
             _ => with("write_off"),
         }
     });
-    let asking = change("POST", "/v1/difference-files?by=cai", json!({})).header("content-type", "text/csv");
+    let asking = change("POST", "/v1/difference-files", json!({})).header("content-type", "text/csv");
     let asking = asking.body(filled.collect::<String>() + &"\n".repeat(70_000));
     let told = shop.ask(asking.clone()).await.is(200);
     let result = told.a("DifferenceFileResult");
@@ -123,7 +119,7 @@ async fn a_file_decides_its_good_lines_as_one_list_and_refuses_the_others_by_lin
     );
     let id = result["adjustments"][0]["adjustment_id"].as_str().unwrap();
     assert_eq!(result["adjustments"], json!([{"adjustment_id": id, "status": "proposed", "fen": 192_000}]));
-    shop.send(&format!("/v1/adjustments/{id}/decision"), word("approve", "jin")).await.is(200);
+    shop.decide(&format!("/v1/adjustments/{id}/decision"), "approve", CHECKER).await.is(200);
     assert_eq!(shop.suspense().await, 10_000);
     assert_eq!(shop.ask(asking).await.json(), result, "the same request is answered the same");
 }

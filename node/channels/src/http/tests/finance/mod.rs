@@ -12,14 +12,14 @@ mod settlements;
 mod staff;
 mod terms;
 
+/// Tokens of the built-in finance users `cai` and `jin`.
+const MAKER: &str = "dev-finance";
+const CHECKER: &str = "dev-finance-2";
+
 /// A change under a request id of its own.
 fn change(method: &'static str, path: &str, body: Value) -> Asking {
     static KEYS: AtomicU64 = AtomicU64::new(0);
     Asking::change(method, path, &format!("desk-{}", KEYS.fetch_add(1, Ordering::Relaxed)), &body)
-}
-
-fn word(decision: &str, by: &str) -> Value {
-    json!({"decision": decision, "by": by})
 }
 
 impl Shop {
@@ -45,11 +45,14 @@ impl Shop {
         self.ask(change("POST", path, body)).await
     }
 
+    async fn decide(&self, path: &str, decision: &str, token: &str) -> Told {
+        self.ask(change("POST", path, json!({"decision": decision})).token(token)).await
+    }
+
     /// Changes terms with two people.
-    async fn agree(&self, path: &str, mut terms: Value) -> Value {
-        terms["by"] = json!("cai");
-        self.ask(change("PUT", path, terms)).await.is(202);
-        self.send(&format!("{path}/approval"), word("approve", "jin")).await.is(200).json()
+    async fn agree(&self, path: &str, terms: Value) -> Value {
+        self.ask(change("PUT", path, terms).token(MAKER)).await.is(202);
+        self.decide(&format!("{path}/approval"), "approve", CHECKER).await.is(200).json()
     }
 }
 

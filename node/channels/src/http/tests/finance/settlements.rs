@@ -11,11 +11,10 @@ const FIRST_ACCOUNT: &str = "440100019876";
 impl Shop {
     /// A delivered order of a new product at this price.
     pub(super) async fn sell(&self, sp: &str, price: &str) -> String {
-        let product = json!({"sp_id": sp, "title": "=票", "application": "pay_per_use", "scope": "local", "price": price, "uploaded_by": "a"});
+        let product =
+            json!({"sp_id": sp, "title": "=票", "application": "pay_per_use", "scope": "local", "price": price});
         let product = self.send("/v1/products", product).await.is(201).text("product_id");
-        self.send(&format!("/v1/products/{product}/review"), json!({"decision": "approve", "reviewed_by": "b"}))
-            .await
-            .is(200);
+        self.send(&format!("/v1/products/{product}/review"), json!({"decision": "approve"})).await.is(200);
         self.send(&format!("/v1/products/{product}/publish"), json!({})).await.is(200);
         let order = self.send("/v1/orders", purchase(1, &product)).await.is(201).text("order_id");
         let answers = vec![(order.parse().unwrap(), true)];
@@ -30,9 +29,8 @@ impl Shop {
     /// Ends the day and settles it. Gives the settlement and its statement, which adds up to its payout.
     async fn settle(&self, sp: &str) -> (Value, Vec<BTreeMap<String, String>>) {
         let upto_day = self.next_day().await.to_string();
-        let told = self
-            .send("/v1/settlements", json!({"counterparty": format!("sp:{sp}"), "upto_day": upto_day, "by": "cai"}))
-            .await;
+        let told =
+            self.send("/v1/settlements", json!({"counterparty": format!("sp:{sp}"), "upto_day": upto_day})).await;
         let (row, path) = (told.clone().is(201).a("Settlement"), told.header("location").unwrap());
         let statement = self.get(&format!("{path}/statement")).await.rows();
         let mut nets: Vec<i64> = column(&statement, "net_fen").iter().map(|net| net.parse().unwrap()).collect();
@@ -56,7 +54,7 @@ async fn three_periods_add_up_to_the_fen_and_a_returned_payout_waits_for_another
     shop.agree("/v1/agreements/sp:*", json!({"approval_from_fen": 10_000, "settle": {"reserve_ppm": 50_000}})).await;
     let plan = format!("/v1/sps/{sp}/fee-plan");
     let today = shop.state().open_day().to_string();
-    shop.ask(change("PUT", &plan, json!({"valid_from": today, "by": "cai"}))).await.problem(422, "plan_in_past");
+    shop.ask(change("PUT", &plan, json!({"valid_from": today}))).await.problem(422, "plan_in_past");
     shop.agree(&plan, json!({"rules": [{"ppm": "0.60 %", "min_fen": 1}]})).await;
     let shown = shop.get(&plan).await.json();
     assert_eq!([&shown["in_force"], &shown["next"]["rules"]], [&json!(null), &json!([{"ppm": 6_000, "min_fen": 1}])]);
@@ -64,7 +62,7 @@ async fn three_periods_add_up_to_the_fen_and_a_returned_payout_waits_for_another
 
     let orders = [shop.sell(sp, "100.00").await, shop.sell(sp, "50.00").await, shop.sell(sp, "0.30").await];
     shop.refund(&orders[0], "10.00").await;
-    shop.send(&format!("/v1/sps/{sp}/prize-pool"), json!({"amount": "7.00", "direction": "in", "by": "cai"})).await;
+    shop.send(&format!("/v1/sps/{sp}/prize-pool"), json!({"amount": "7.00", "direction": "in"})).await;
     let of_day = Asking::get(format!("/v1/sp/statements/{day}"));
     shop.as_sp(&partner, of_day.clone()).await.problem(422, "day_open");
     let (first, statement) = shop.settle(sp).await;
@@ -75,8 +73,8 @@ async fn three_periods_add_up_to_the_fen_and_a_returned_payout_waits_for_another
         ["'=票", &orders[0], "no"]
     );
     let id = first["settlement_id"].as_str().unwrap();
-    shop.send(&format!("/v1/settlements/{id}/decision"), word("approve", "cai")).await.problem(422, "decided_by_maker");
-    shop.send(&format!("/v1/settlements/{id}/decision"), word("approve", "jin")).await.is(200);
+    shop.decide(&format!("/v1/settlements/{id}/decision"), "approve", MAKER).await.problem(422, "decided_by_maker");
+    shop.decide(&format!("/v1/settlements/{id}/decision"), "approve", CHECKER).await.is(200);
 
     shop.refund(&orders[0], "90.00").await;
     shop.refund(&orders[1], "50.00").await;
@@ -109,8 +107,7 @@ async fn three_periods_add_up_to_the_fen_and_a_returned_payout_waits_for_another
 }
 
 async fn pay_twice(shop: &Shop, sp: &str, id: &str) {
-    let instruct =
-        |format| change("POST", "/v1/payout-files", json!({"settlement_ids": [id], "format": format, "by": "cai"}));
+    let instruct = |format| change("POST", "/v1/payout-files", json!({"settlement_ids": [id], "format": format}));
     let (account, result) = (format!("/v1/sps/{sp}/payout-account"), format!("/v1/settlements/{id}/payout"));
     shop.ask(instruct("csv")).await.problem(422, "settlement_account_missing");
     shop.agree(&account, json!({"bank": "工商银行", "number": FIRST_ACCOUNT})).await;
@@ -132,14 +129,14 @@ async fn pay_twice(shop: &Shop, sp: &str, id: &str) {
     let logged = shop.state().payout_file(file.header("mpss-payout-file-id").unwrap().parse().unwrap()).unwrap().sha256;
     assert_eq!(logged, Some(Sha256::digest(&file.bytes).into()));
 
-    shop.send(&result, json!({"result": "returned", "by": "cai"})).await.is(200);
+    shop.send(&result, json!({"result": "returned"})).await.is(200);
     assert_eq!(shop.get(&account).await.text("status"), "returned");
     shop.ask(instruct("csv")).await.problem(422, "settlement_account_missing");
     shop.agree(&account, json!({"bank": "建设银行", "number": "0044010001"})).await;
     let again = shop.ask(instruct("csv").header("accept", "application/json")).await.is(201).a("PayoutFile");
     let rows = shop.get(&format!("/v1/payout-files/{}", again["payout_file_id"].as_str().unwrap())).await.rows();
     assert_eq!([&rows[0]["account"], &rows[0]["amount_fen"]], ["'0044010001", "13243"]);
-    assert_eq!(shop.send(&result, json!({"result": "paid", "by": "cai"})).await.is(200).text("status"), "paid");
+    assert_eq!(shop.send(&result, json!({"result": "paid"})).await.is(200).text("status"), "paid");
     assert_eq!(shop.get(file.header("location").unwrap()).await.bytes, file.bytes, "it names the account of its time");
 }
 

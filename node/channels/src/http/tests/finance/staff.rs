@@ -1,14 +1,12 @@
-//! Where callers are proved, roles and names are those of the state.
+//! Roles and names are those of the state.
 
 use axum::Extension;
-use mpss_core::caller::{Caller, Proof, Who};
 use mpss_domain::command::ChangePerson;
 use mpss_domain::staff::people::PersonChange;
 use mpss_domain::staff::{Actor, Grant, Role};
 use mpss_domain::{Outcome, Verb};
 
 use super::*;
-use crate::http::{Door, router_and_client};
 
 /// The operator's door as a new person finds it who has signed in.
 async fn door_of(shop: &Shop, name: &str, role: Role, sp: Option<&str>) -> Router {
@@ -20,7 +18,7 @@ async fn door_of(shop: &Shop, name: &str, role: Role, sp: Option<&str>) -> Route
     let (state, Trial { context, home, serving, .. }) = (shop.state(), &shop.trial);
     let rights = state.rights_of(Actor::Person(name), state.now()).unwrap();
     let options = HttpOptions::new(&context.settings.door, Arc::new(String::new));
-    let (.., client) = router_and_client(context.clone(), home.clone(), serving.clone(), options);
+    let client = api(context.clone(), home.clone(), serving.clone(), options);
     client
         .door(Door::Operator)
         .layer(Extension(Caller::new(Who::Staff(Box::new(rights), String::new()), Proof::Session)))
@@ -29,31 +27,32 @@ async fn door_of(shop: &Shop, name: &str, role: Role, sp: Option<&str>) -> Route
 #[tokio::test(start_paused = true)]
 async fn finance_approves_what_another_has_made_and_the_audit_log_names_both() {
     let shop = Shop::open_desk().await;
-    let (hua, lin) =
-        (door_of(&shop, "hua", Role::Finance, None).await, door_of(&shop, "lin", Role::Finance, None).await);
-    let auditor = door_of(&shop, "shen", Role::Auditor, None).await;
+    let (xia, qiu) =
+        (door_of(&shop, "xia", Role::Finance, None).await, door_of(&shop, "qiu", Role::Finance, None).await);
+    let auditor = door_of(&shop, "dong", Role::Auditor, None).await;
     let (terms, approval) = ("/v1/agreements/ismp", "/v1/agreements/ismp/approval");
     let approve = |path: &str| change("POST", path, json!({"decision": "approve"}));
     ask(&auditor, change("PUT", terms, json!({}))).await.problem(403, "not_permitted");
-    assert_eq!(ask(&hua, change("PUT", terms, json!({}))).await.is(202).text("status"), "awaiting_approval");
-    ask(&hua, approve(approval)).await.problem(422, "decided_by_maker");
-    ask(&hua, change("POST", approval, word("approve", "lin"))).await.problem(400, "conflicting_fields");
+    assert_eq!(ask(&xia, change("PUT", terms, json!({}))).await.is(202).text("status"), "awaiting_approval");
+    ask(&xia, approve(approval)).await.problem(422, "decided_by_maker");
+    ask(&xia, change("POST", approval, json!({"decision": "approve", "by": "qiu"})))
+        .await
+        .problem(400, "unknown_field");
     ask(&auditor, approve(approval)).await.problem(403, "not_permitted");
-    shop.send(approval, word("approve", "lin")).await.problem(403, "not_permitted");
-    ask(&lin, approve(approval)).await.is(200);
+    ask(&qiu, approve(approval)).await.is(200);
     ask(&auditor, Asking::get(terms)).await.is(200);
     let log = ask(&auditor, Asking::get("/v1/audit")).await.is(200).json();
     let mut lines = log["lines"].as_array().unwrap().iter().filter_map(Value::as_str);
-    assert!(lines.any(|line| ["agreement.make", "hua", "lin"].iter().all(|part| line.contains(part))), "{log}");
+    assert!(lines.any(|line| ["agreement.make", "xia", "qiu"].iter().all(|part| line.contains(part))), "{log}");
 
     let ids = shop.park(&[100_000]).await;
     let made =
-        ask(&hua, change("POST", "/v1/adjustments", json!({"difference_ids": ids, "way": "write_off"}))).await.is(201);
+        ask(&xia, change("POST", "/v1/adjustments", json!({"difference_ids": ids, "way": "write_off"}))).await.is(201);
     let path = made.header("location").unwrap();
-    ask(&hua, approve(&format!("{path}/decision"))).await.problem(422, "decided_by_maker");
-    ask(&lin, approve(&format!("{path}/decision"))).await.is(200);
+    ask(&xia, approve(&format!("{path}/decision"))).await.problem(422, "decided_by_maker");
+    ask(&qiu, approve(&format!("{path}/decision"))).await.is(200);
     let row = ask(&auditor, Asking::get(path)).await.json();
-    assert_eq!([&row["by"], &row["decided_by"]], ["hua", "lin"]);
+    assert_eq!([&row["by"], &row["decided_by"]], ["xia", "qiu"]);
     ask(&auditor, Asking::get("/v1/payout-files/I20260101120000000-44-00001")).await.problem(403, "not_permitted");
 }
 
@@ -70,10 +69,7 @@ async fn the_people_of_an_sp_read_its_own_settlements_alone() {
     shop.agree("/v1/agreements/sp:*", json!({})).await;
     shop.sell(&sps[0], "1.00").await;
     let (sp, day) = (&sps[0], shop.next_day().await.to_string());
-    let made = shop
-        .send("/v1/settlements", json!({"counterparty": format!("sp:{sp}"), "upto_day": day, "by": "cai"}))
-        .await
-        .is(201);
+    let made = shop.send("/v1/settlements", json!({"counterparty": format!("sp:{sp}"), "upto_day": day})).await.is(201);
     let settlement = made.header("location").unwrap();
     let (own, other) =
         (door_of(&shop, "zhu", Role::Sp, Some(sp)).await, door_of(&shop, "ma", Role::Sp, Some(&sps[1])).await);

@@ -1,0 +1,46 @@
+//! The roles and permissions of the signed-in staff user.
+
+use mpss_domain::SpId;
+use mpss_domain::staff::{Act, Role};
+
+use super::request::{ErrorPage, PageRequest};
+
+impl PageRequest {
+    fn has_any(&self, roles: &[Role]) -> bool {
+        self.rights.as_ref().is_some_and(|rights| rights.has_any(roles))
+    }
+
+    pub(super) fn is_reviewer(&self) -> bool {
+        self.has_any(&[Role::Reviewer])
+    }
+
+    pub(super) fn is_finance_user(&self) -> bool {
+        self.has_any(&[Role::Finance, Role::Auditor])
+    }
+
+    /// Returns true if the signed-in user may initiate operations that require the permission.
+    pub(super) fn can(&self, act: Act) -> bool {
+        self.has_any(act.rule().begins)
+    }
+
+    pub(super) fn own_sp(&self) -> Option<SpId> {
+        self.rights.as_ref()?.sp
+    }
+
+    /// Returns the name of the signed-in reviewer. Fails with a 401 page without a session, and a 404 page for other
+    /// roles.
+    pub(super) fn require_reviewer(&self) -> Result<String, ErrorPage> {
+        let name = self.staff_name().ok_or_else(|| self.not_signed_in())?;
+        if self.is_reviewer() { Ok(name.to_owned()) } else { Err(self.not_found().into()) }
+    }
+
+    /// Returns the name and merchant of the signed-in merchant user. Fails with a 401 page without a session, and a 404
+    /// page for other roles.
+    pub(super) fn require_merchant(&self) -> Result<(String, SpId), ErrorPage> {
+        let name = self.staff_name().ok_or_else(|| self.not_signed_in())?;
+        match self.own_sp() {
+            Some(sp) => Ok((name.to_owned(), sp)),
+            None => Err(self.not_found().into()),
+        }
+    }
+}

@@ -1,0 +1,40 @@
+//! The link to the other nodes of a province in development mode, where `listen.public` has no TLS to show a certificate to.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use mpss_channels::http::development::authorization;
+use mpss_core::staff::built_in::NODE_TOKEN_PREFIX;
+use mpss_domain::ProvinceId;
+use mpss_routing::http::{NoReply, NodeLink};
+use mpss_routing::{PeerCall, PeerReply};
+use mpss_runtime::BoxFuture;
+
+/// Adds the built-in token of a node to its requests within the province.
+pub(super) struct DevelopmentLink {
+    pub(super) link: Arc<dyn NodeLink>,
+    pub(super) node: u64,
+}
+
+impl NodeLink for DevelopmentLink {
+    fn ask<'a>(
+        &'a self,
+        url: &'a str,
+        call: &'a PeerCall,
+        deadline: Duration,
+    ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
+        let mut call = call.clone();
+        call.headers.push(authorization(&format!("{NODE_TOKEN_PREFIX}{}", self.node)));
+        Box::pin(async move { self.link.ask(url, &call, deadline).await })
+    }
+
+    fn ask_province<'a>(
+        &'a self,
+        province: ProvinceId,
+        url: &'a str,
+        call: &'a PeerCall,
+        deadline: Duration,
+    ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
+        self.link.ask_province(province, url, call, deadline)
+    }
+}

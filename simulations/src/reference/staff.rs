@@ -1,0 +1,90 @@
+//! Staff requests and maker-checker (product §9.1.1).
+//!
+//! The model assumes that callers have the permission, and does not check users, tokens or audit records.
+
+use mpss_domain::command::{AskAct, DecideAct};
+use mpss_domain::staff::{Actor, Name};
+use mpss_domain::{ActId, LogTime, Outcome, Refusal, SmsText, Verb};
+
+use super::Reference;
+
+/// Time for which a request waits for approval, in ms.
+const APPROVAL_TTL_MS: u64 = 86_400_000;
+
+/// A request that needs approval.
+#[derive(Debug, Clone)]
+pub(super) struct ApprovalRequest {
+    maker: Name,
+    verb: Verb,
+    expires_at: LogTime,
+    is_decided: bool,
+}
+
+/// Returns `true` for commands that change only users, tokens and the audit log. None of them issues an id.
+pub(super) const fn is_unmodelled(verb: &Verb) -> bool {
+    matches!(verb, Verb::ChangePerson(_) | Verb::RecoverPerson(_) | Verb::MakeToken(_) | Verb::NoteActs(_))
+}
+
+/// The command inside a staff request; any other command itself.
+pub(super) fn requested(verb: &Verb) -> &Verb {
+    if let Verb::AskAct(request) = verb { &request.verb } else { verb }
+}
+
+fn needs_approval(verb: &Verb) -> bool {
+    match verb {
+        Verb::SetSpSuspended(request) => !request.suspended,
+        Verb::PermitGroupChange(request) => request.of_members,
+        Verb::ReverseOrder(_) | Verb::RefundOrder(_) | Verb::RecordDeliveries(_) | Verb::RecordShipment(_) => true,
+        Verb::AdmitSp(_) | Verb::SetPolicy(_) | Verb::SetBillPolicy(_) => true,
+        Verb::InstallNumberPlan(_) | Verb::PortNumber(_) => true,
+        _ => false,
+    }
+}
+
+const fn name_of(actor: Actor) -> Name {
+    let (Actor::Person(name) | Actor::Token(name)) = actor;
+    name
+}
+
+impl Reference {
+    /// Runs the command at once, or keeps it for approval if it would succeed now.
+    pub(super) fn request(&mut self, request: &AskAct<Verb>) -> Result<Outcome, Refusal> {
+        if !needs_approval(&request.verb) {
+            return self.decide(&request.verb);
+        }
+        self.clone().decide(&request.verb)?;
+        let id: ActId = self.identities.next(self.now, self.province);
+        let (maker, expires_at) = (name_of(request.by), LogTime(self.now.0 + APPROVAL_TTL_MS));
+        self.approvals.insert(id, ApprovalRequest { maker, verb: request.verb.clone(), expires_at, is_decided: false });
+        Ok(Outcome::ActWaits(id))
+    }
+
+    /// An approval runs the command. If that is refused, the request goes on waiting.
+    pub(super) fn decide_request(&mut self, decision: &DecideAct) -> Result<Outcome, Refusal> {
+        let request = self.approvals.get(&decision.act).ok_or(Refusal::ActNotFound)?.clone();
+        let checker = name_of(decision.by);
+        if decision.approved && checker == request.maker {
+            return Err(Refusal::DecidedByMaker);
+        }
+        if request.is_decided {
+            return Err(Refusal::ActDecided);
+        }
+        if self.now >= request.expires_at {
+            return Err(Refusal::ActLapsed);
+        }
+        if decision.approved {
+            self.decide(&request.verb)?;
+            let returned = match &request.verb {
+                Verb::ReverseOrder(reversal) => Some(reversal.order),
+                Verb::RefundOrder(refund) => Some(refund.order),
+                _ => None,
+            };
+            if let Some(order) = returned {
+                let text = SmsText::Approved(order, Box::new([request.maker, checker]));
+                self.text_number(self.orders[&order].msisdn, text);
+            }
+        }
+        self.approvals.insert(decision.act, ApprovalRequest { is_decided: true, ..request });
+        Ok(Outcome::Done)
+    }
+}

@@ -1,0 +1,67 @@
+"""Requests to nodes in development mode, sent as the built-in users (docs/ACCESS.md)."""
+
+import json
+import re
+
+# The first pattern that matches "METHOD /path" gives the token. A review or decision goes to the second user of the role.
+TOKENS = [
+    (r"POST /v1/accounts$", "dev-channel"),
+    (r"GET /v1/(products/.*/(bill|draw)|orders/.*/tickets|accounts/.*/bank-balance|number-plan/.*)$", None),
+    (r"GET /v1/(accounts|subscribers|orders|transfers|top-ups|bindings|texts)\b|\w+ /v1/subscribers/", "dev-service"),
+    (r"POST /v1/orders/.*/(reversal|refunds|delivery|shipment)$", "dev-supervisor"),
+    (r"POST /v1/.*/review$", "dev-reviewer-2"),
+    (r"POST /v1/.*/(decision|approval)$", "dev-finance-2"),
+    (r"\w+ /v1/(.*policy$|sps/.*/(prize-pool|award-files|fee-plan|payout-account|statements))", "dev-finance"),
+    (r"\w+ /v1/(sps|products|product-files|sp-applications|sp-documents)\b", "dev-reviewer"),
+    (r"\w+ /v1/cluster/(ca|reseal)$", "dev-node-1"),
+    (r"\w+ /v1/(cluster|number-plan|channels)\b", "dev-operator"),
+    (r"GET /v1/audit", "dev-auditor"),
+    (r"\w+ /v1/(trial-balance|clearing|awards|cdr-files|reconciliations|agreements|layouts|difference|suspense)", "dev-finance"),
+    (r"\w+ /v1/(adjustments|settlements|payout|reports|accounting|positions|custody)", "dev-finance"),
+]
+# The built-in users of each role that approves.
+CHECKERS = {role: (f"dev-{role}", f"dev-{role}-2") for role in ("security", "operator", "reviewer", "finance")}
+CHECKERS["service_2"] = ("dev-supervisor", "dev-supervisor-2")
+
+
+def bearer(token):
+    return {"authorization": f"Bearer {token}"} if token else {}
+
+
+def default_token(method, path, body=None):
+    """The token of a built-in user or channel that may make the request, or None. `body` is the encoded body."""
+    line = f"{method} {path.split('?')[0]}"
+    if re.match(r"POST /v1/accounts/.*/(top-ups|close)$", line):
+        text = body.decode(errors="replace") if isinstance(body, bytes) else body or ""
+        return "dev-agent" if re.search(r'"method": *"cash"|"pay_out": *true', text) else None
+    return next((token for pattern, token in TOKENS if re.match(pattern, line)), None)
+
+
+def send(once, method, path, body=None, headers=()):
+    """Sends a request with `once(method, path, body, headers)`, which returns a tuple that begins with status and body.
+
+    A request without an `authorization` header gets the default token. If it then needs approval, a second built-in user approves
+    it and the request is repeated, which returns its result. Every step is idempotent, so the whole call may be retried.
+    """
+    headers = dict(headers)
+    maker = "authorization" not in headers and default_token(method, path, body)
+    headers |= bearer(maker)
+    first = once(method, path, body, headers)
+    waiting = parsed(first[1]) if maker and first[0] == 202 else {}
+    if waiting.get("status") != "waiting":
+        return first
+    act = f"/v1/acts/{waiting['act_id']}"
+    pending = once("GET", act, None, bearer(maker))
+    if pending[0] != 200:
+        return pending
+    checker = next(token for role in parsed(pending[1])["approvers"] for token in CHECKERS[role] if token != maker)
+    change = {"content-type": "application/json", "idempotency-key": f"approve-{waiting['act_id']}"}
+    decision = once("POST", f"{act}/decision", b'{"approved": true}', change | bearer(checker))
+    if decision[0] != 200:
+        return decision
+    # Only the first response has a new token.
+    return first if "secret" in waiting else once(method, path, body, headers)
+
+
+def parsed(body):
+    return json.loads(body) if isinstance(body, (str, bytes)) else body
