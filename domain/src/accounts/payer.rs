@@ -1,4 +1,7 @@
-//! The home province's checks of a payer, for an order served by any province (product §5; source §6.3).
+//! The pre-debit step: the home province's checks of a payer (product §5; source §6.3).
+//!
+//! A debit needs a [`Payer`], and only [`check_payer`] creates one. A rule added here therefore applies to every kind of
+//! purchase, whichever province serves it, and to transfers and UPP orders.
 
 use crate::accounts::movement::OpenOrders;
 use crate::accounts::password::PasswordVerdict;
@@ -8,18 +11,21 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::table::Slot;
 use crate::fulfilment::bills::{BillCustomer, BillPayer, allowance};
+use crate::fulfilment::payment_codes::{PaymentCode, Presenter, present};
 use crate::ledger::LedgerAccount;
 use crate::state::State;
 
 /// The payer's authorisation of a payment, which determines the limits that apply.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Approval {
+pub(crate) enum Authorization {
     /// By the payment password; the account's limits apply.
     Password(PasswordVerdict),
     /// A customer's bill, with or without the password; the limits for bills apply.
     Bill(Option<BillCustomer>, Option<PasswordVerdict>),
     /// By purchase confirmation (二次确认); the account's limits apply.
     Consent,
+    /// By a one-time payment code; the account's limits apply.
+    Code(PaymentCode, Presenter),
 }
 
 /// A checked payer: the account and the slots of its rows.
@@ -32,6 +38,8 @@ pub(crate) struct Payer {
     pub(crate) rail: Option<RailName>,
     /// For a bill payment, the customer and how the payer was authenticated.
     pub(crate) bill: Option<BillPayer>,
+    /// Prevents construction outside this module.
+    _checked: (),
 }
 
 /// A payment that has passed all checks.
@@ -58,9 +66,13 @@ pub(crate) fn check_payer(
     state: &mut State,
     msisdn: Msisdn,
     selector: AccountSelector,
-    approval: Approval,
+    authorization: Authorization,
     amount: Money,
 ) -> Result<Payer, Refusal> {
+    // The code comes first, so that a wrong guess is counted and reveals nothing about the account.
+    if let Authorization::Code(code, presenter) = authorization {
+        present::check_code(state, code, presenter, msisdn, selector, amount)?;
+    }
     // The slots stay valid until the debit, because no subscriber or account is inserted or removed in between.
     let subscriber = state.accounts.subscribers.find(&msisdn).ok_or(Refusal::AccountNotFound)?;
     let id = match selector {
@@ -80,17 +92,18 @@ pub(crate) fn check_payer(
         }
     };
     let limit = row.per_payment_limit;
-    match approval {
-        Approval::Consent => {
+    match authorization {
+        Authorization::Code(..) => {}
+        Authorization::Consent => {
             let locked_until = state.accounts.subscribers.at(subscriber).credential.locked_until;
             if locked_until > state.now {
                 return Err(Refusal::PasswordLocked(locked_until));
             }
         }
-        Approval::Password(verdict) | Approval::Bill(_, Some(verdict)) => {
+        Authorization::Password(verdict) | Authorization::Bill(_, Some(verdict)) => {
             password_check::check_password(state, subscriber, id, verdict)?;
         }
-        Approval::Bill(customer, None) => {
+        Authorization::Bill(customer, None) => {
             allowance::check_without_password(
                 state,
                 state.accounts.subscribers.at(subscriber),
@@ -102,17 +115,17 @@ pub(crate) fn check_payer(
     }
     let (row, owner) = (state.accounts.by_id.at(account), state.accounts.subscribers.at(subscriber));
     let (today, is_local) = (state.now.business_day(), rail.is_none());
-    let bill = match approval {
-        Approval::Password(_) | Approval::Consent => {
+    let bill = match authorization {
+        Authorization::Password(_) | Authorization::Consent | Authorization::Code(..) => {
             row.check_debit(amount, today, state.policy.ceilings(row.kind, owner.tier), is_local)?;
             None
         }
-        Approval::Bill(customer, verdict) => {
+        Authorization::Bill(customer, verdict) => {
             row.check_active()?;
             allowance::check_bill_ceilings(state, owner, row.kind, amount)?;
             row.check_funds(amount, is_local)?;
             Some(BillPayer { customer, verifier_version: verdict.map(|verdict| verdict.verifier_version) })
         }
     };
-    Ok(Payer { id, account, subscriber, rail, bill })
+    Ok(Payer { id, account, subscriber, rail, bill, _checked: () })
 }

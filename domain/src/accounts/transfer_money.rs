@@ -11,7 +11,7 @@ use crate::accounting::events as accounting;
 use crate::accounts::movement;
 use crate::accounts::movement::{Counts, Movement, OpenOrders, Step};
 use crate::accounts::password::PasswordVerdict;
-use crate::accounts::payer::Approval;
+use crate::accounts::payer::Authorization;
 use crate::accounts::transfer::{IncomingTransfer, Transfer, TransferStatus};
 use crate::accounts::{Account, AccountKind, AccountSelector, AccountStatus, payer};
 use crate::base::ids::{AccountId, EffectId, IssuedId, Msisdn, ProvinceId, TransferId};
@@ -79,8 +79,14 @@ pub(crate) fn transfer_money(state: &mut State, command: &TransferOrder) -> Resu
     }
     home_check::check_home(state, command.payee, command.payee_home, command.epoch)?;
     let stored_value = AccountSelector::Kind(AccountKind::StoredValue);
-    let payer =
-        payer::check_payer(state, command.payer, stored_value, Approval::Password(command.verdict), command.amount)?.id;
+    let payer = payer::check_payer(
+        state,
+        command.payer,
+        stored_value,
+        Authorization::Password(command.verdict),
+        command.amount,
+    )?
+    .id;
     rails::calls::check_kept_here(state, payer)?;
     let local_payee = if command.payee_home == state.province {
         Some(check_payee(state, command.payee, command.amount)?)

@@ -5,7 +5,7 @@
 use crate::accounts::AccountSelector;
 use crate::accounts::movement::OpenOrders;
 use crate::accounts::payer;
-use crate::accounts::payer::{Approval, Debit};
+use crate::accounts::payer::{Authorization, Debit};
 use crate::base::ids::{AccountId, IssuedId, OrderId, PaymentId, RefundId, ReversalId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -82,8 +82,7 @@ fn replay_payment(known: &Payment, request: &PayRequest) -> Result<Outcome, Refu
 /// a known id, the stored result, [`Refusal::PaymentMismatch`] or [`Refusal::AlreadyReversed`];
 /// [`Refusal::RequestTooOld`]; then the checks of amount, number and scope, and steps 7 to 11 of
 /// [`crate::orders::purchase`]. From the amount on, a refusal is stored under the payment id unless it is transient.
-/// With a payment code, [`payment_codes::present::check_payer_by_code`] replaces steps 7 and 8; a retry gets the same
-/// response although the code is used.
+/// A retry with a payment code gets the same response although the code is used.
 pub(crate) fn pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Refusal> {
     if request.payment.province() != Some(request.serving) || request.serving == state.province {
         return Err(Refusal::PaymentMismatch);
@@ -125,26 +124,17 @@ fn try_pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Refusal> 
     }
     visible(request.scope, request.serving, state.province, request.location).map_err(Refusal::NotVisible)?;
     let &PayRequest { payment, serving, msisdn, account, amount, .. } = request;
-    let payer = match request.kind {
-        PaymentKind::Plain | PaymentKind::Hold => {
-            payer::check_payer(state, msisdn, account, Approval::Password(request.verdict), amount)?
-        }
+    let authorization = match request.kind {
+        PaymentKind::Plain | PaymentKind::Hold => Authorization::Password(request.verdict),
         PaymentKind::Bill { customer, without_password } => {
-            let verdict = (!without_password).then_some(request.verdict);
-            payer::check_payer(state, msisdn, account, Approval::Bill(customer, verdict), amount)?
+            Authorization::Bill(customer, (!without_password).then_some(request.verdict))
         }
-        PaymentKind::Code(code) => payment_codes::present::check_payer_by_code(
-            state,
-            code,
-            Presenter::Province(serving),
-            msisdn,
-            account,
-            amount,
-        )?,
+        PaymentKind::Code(code) => Authorization::Code(code, Presenter::Province(serving)),
         PaymentKind::Confirmed { ref merchant, confirmation: terms } => {
             return confirmation::ask::ask_for_province(state, request, merchant, terms);
         }
     };
+    let payer = payer::check_payer(state, msisdn, account, authorization, amount)?;
 
     // All checks have passed; nothing below may fail.
     if let PaymentKind::Code(code) = request.kind {

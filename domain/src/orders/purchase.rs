@@ -22,7 +22,7 @@
 //!    backlog: [`Refusal::SpBusy`]; the draw of a bet: [`Refusal::DrawClosed`]
 //!
 //! The home province then runs [`payer::check_payer`], for local and remote orders alike. With a payment code,
-//! [`payment_codes::present::check_payer_by_code`] replaces steps 7 and 8.
+//! [`payment_codes::present::check_code`] replaces steps 7 and 8.
 //!
 //! 7. the account: [`Refusal::AccountNotFound`], [`Refusal::AccountKindUnsupported`]
 //! 8. the password: [`Refusal::PasswordLocked`], [`Refusal::PasswordChanged`], [`Refusal::WrongPassword`]; for a bill
@@ -33,7 +33,7 @@
 //! 11. funds: [`Refusal::InsufficientFunds`]
 
 use crate::accounts::payer;
-use crate::accounts::payer::Approval;
+use crate::accounts::payer::Authorization;
 use crate::base::ids::{EffectId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -135,29 +135,16 @@ fn check_purchase(state: &State, purchase: &Purchase) -> Result<Quote, Refusal> 
 }
 
 fn place_local(state: &mut State, purchase: &Purchase, quote: &Quote) -> Result<Outcome, Refusal> {
-    let &Purchase { msisdn, account, .. } = purchase;
-    let payer = match purchase.kind {
-        PurchaseKind::Code(code) => {
-            // The code is missing if the proposer assumed another home province; this refusal makes it retry.
-            let code = code.ok_or(Refusal::PasswordChanged)?;
-            payment_codes::present::check_payer_by_code(
-                state,
-                code,
-                Presenter::Sp(quote.sp),
-                msisdn,
-                account,
-                quote.amount,
-            )?
-        }
+    let authorization = match purchase.kind {
+        // The code is missing if the proposer assumed another home province; this refusal makes it retry.
+        PurchaseKind::Code(code) => Authorization::Code(code.ok_or(Refusal::PasswordChanged)?, Presenter::Sp(quote.sp)),
         PurchaseKind::Bill { ref bill, without_password } => {
-            let verdict = if without_password { None } else { Some(purchase.password()?) };
-            payer::check_payer(state, msisdn, account, Approval::Bill(bill.customer, verdict), quote.amount)?
+            Authorization::Bill(bill.customer, if without_password { None } else { Some(purchase.password()?) })
         }
-        PurchaseKind::Plain | PurchaseKind::Shipped(_) => {
-            payer::check_payer(state, msisdn, account, Approval::Password(purchase.password()?), quote.amount)?
-        }
+        PurchaseKind::Plain | PurchaseKind::Shipped(_) => Authorization::Password(purchase.password()?),
         PurchaseKind::Confirmed(terms) => return place_local_for_confirmation(state, purchase, quote, terms),
     };
+    let payer = payer::check_payer(state, purchase.msisdn, purchase.account, authorization, quote.amount)?;
 
     // All checks have passed; nothing below may fail.
     let mut order = new_order(state, purchase, quote);

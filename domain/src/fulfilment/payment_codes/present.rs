@@ -1,7 +1,6 @@
 //! Verification and use of a payment code in its home province, for a local order or another province's.
 
 use crate::accounts::AccountSelector;
-use crate::accounts::payer::Payer;
 use crate::base::ids::{Msisdn, PaymentId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -22,20 +21,20 @@ impl State {
     }
 }
 
-/// Verifies a code and returns its payer. Does not consume the code; [`use_code`] does.
+/// Verifies a code for a payment of `amount` (fen). Does not consume the code; [`use_code`] does.
 ///
 /// # Errors
 /// In this order: [`Refusal::PaymentCodesLocked`]; [`Refusal::PaymentCodeUnknown`], counted as a guess, also for the
 /// code of another subscriber or account; [`Refusal::PaymentCodeUsed`]; [`Refusal::PaymentCodeExpired`];
-/// [`Refusal::AmountAboveCode`]; then the checks of [`crate::orders::purchase`] from step 9.
-pub(crate) fn check_payer_by_code(
+/// [`Refusal::AmountAboveCode`].
+pub(crate) fn check_code(
     state: &mut State,
     code: PaymentCode,
     by: Presenter,
     msisdn: Msisdn,
     account: AccountSelector,
     amount: Money,
-) -> Result<Payer, Refusal> {
+) -> Result<(), Refusal> {
     state.check_presenter(by)?;
     let known = state.payment_code(code).filter(|row| row.msisdn == msisdn);
     let Some(row) = known.filter(|row| account == AccountSelector::Id(row.account)).cloned() else {
@@ -55,14 +54,7 @@ pub(crate) fn check_payer_by_code(
     if amount > row.amount {
         return Err(Refusal::AmountAboveCode);
     }
-    let subscriber = state.accounts.subscribers.find(&msisdn).expect("a code belongs to a subscriber");
-    let slot = state.accounts.by_id.find(&row.account).expect("an account is never removed");
-    let rail = state.link(row.account).map(|link| link.means.rail());
-    let account = state.accounts.by_id.at(slot);
-    let tier = state.accounts.subscribers.at(subscriber).tier;
-    let ceilings = state.policy.ceilings(account.kind, tier);
-    account.check_debit(amount, state.now.business_day(), ceilings, rail.is_none())?;
-    Ok(Payer { id: row.account, account: slot, subscriber, rail, bill: None })
+    Ok(())
 }
 
 /// Marks a code as used by a payment. The code stays used even if the payment later fails.

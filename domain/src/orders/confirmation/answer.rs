@@ -2,7 +2,7 @@
 
 use crate::accounts::movement::OpenOrders;
 use crate::accounts::payer;
-use crate::accounts::payer::{Approval, Debit};
+use crate::accounts::payer::{Authorization, Debit};
 use crate::base::ids::{Msisdn, PaymentId, ReversalId};
 use crate::base::refusal::Refusal;
 use crate::ledger::LedgerAccount;
@@ -59,7 +59,7 @@ pub(crate) fn confirm(state: &mut State, &Confirm { msisdn, code, agreed }: &Con
         end_confirmation(state, &row, Refusal::ConfirmationRefused);
         return Ok(Outcome::ConfirmationReply(Box::new(reply)));
     }
-    let payer = match payer::check_payer(state, msisdn, row.account, Approval::Consent, row.amount) {
+    let payer = match payer::check_payer(state, msisdn, row.account, Authorization::Consent, row.amount) {
         Ok(payer) => payer,
         Err(refusal) => {
             end_confirmation(state, &row, refusal);

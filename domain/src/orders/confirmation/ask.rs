@@ -2,7 +2,7 @@
 
 use crate::accounts::AccountSelector;
 use crate::accounts::payer;
-use crate::accounts::payer::Approval;
+use crate::accounts::payer::Authorization;
 use crate::base::ids::Msisdn;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -25,7 +25,7 @@ pub(crate) fn check_askable(
     account: AccountSelector,
     amount: Money,
 ) -> Result<(), Refusal> {
-    payer::check_payer(state, msisdn, account, Approval::Consent, amount)?;
+    payer::check_payer(state, msisdn, account, Authorization::Consent, amount)?;
     if state.confirmations_of(msisdn).count() >= OPEN_MAX { Err(Refusal::ConfirmationsOpen) } else { Ok(()) }
 }
 

@@ -3,7 +3,7 @@
 use crate::accounts::AccountSelector;
 use crate::accounts::movement::OpenOrders;
 use crate::accounts::payer;
-use crate::accounts::payer::{Approval, Debit};
+use crate::accounts::payer::{Authorization, Debit};
 use crate::base::ids::{Msisdn, RefundId, ReversalId, UppNumber};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -38,8 +38,8 @@ pub(crate) fn pay_upp(state: &mut State, command: &PayUpp) -> Result<Outcome, Re
     }
     command.amount.check_request()?;
     check_upp_number(state, command.msisdn)?;
-    let (kind, approval) = (AccountSelector::Kind(command.kind), Approval::Password(command.verdict));
-    let payer = payer::check_payer(state, command.msisdn, kind, approval, command.amount);
+    let (kind, approval) = (AccountSelector::Kind(command.kind), Authorization::Password(command.verdict));
+    let payer = payer::check_payer(state, command.msisdn, kind, authorization, command.amount);
     if let Err(refusal) = payer
         && refusal.is_transient()
     {
