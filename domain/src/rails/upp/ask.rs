@@ -38,7 +38,7 @@ pub(crate) fn pay_upp(state: &mut State, command: &PayUpp) -> Result<Outcome, Re
     }
     command.amount.check_request()?;
     check_upp_number(state, command.msisdn)?;
-    let (kind, approval) = (AccountSelector::Kind(command.kind), Authorization::Password(command.verdict));
+    let (kind, authorization) = (AccountSelector::Kind(command.kind), Authorization::Password(command.verdict));
     let payer = payer::check_payer(state, command.msisdn, kind, authorization, command.amount);
     if let Err(refusal) = payer
         && refusal.is_transient()
