@@ -10,24 +10,25 @@ use mpss_domain::staff::Act;
 use mpss_domain::{AccountId, AccountKind, LogTime, Outcome, Refusal, Reply};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::account_body::AccountBody;
 use super::answer;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::amount::amount;
 use crate::intake::json::{Secret, Str};
 use crate::intake::{EdgeCode, Problem, field};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new()
-        .routes(routes!(open))
-        .routes(routes!(show, change))
-        .routes(routes!(freeze))
-        .routes(routes!(unfreeze))
-        .routes(routes!(close))
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        route!(open, AccountOpen),
+        route!(show, SubscriberLook),
+        route!(change, AccountUse),
+        route!(freeze, AccountUse),
+        route!(unfreeze, AccountUse),
+        route!(close, AccountUse),
+    ]
 }
 
 /// A request to open an account.

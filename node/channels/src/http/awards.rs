@@ -15,11 +15,10 @@ use mpss_domain::{AwardId, LogTime, Msisdn, OrderId, Outcome, ProvinceId, Refusa
 use mpss_secrets::sp_digest::sp_digest;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::accounts::unexpected;
 use super::answer;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::amount::amount;
@@ -32,8 +31,8 @@ pub(super) mod policy;
 pub(super) mod pool;
 pub(super) mod prizes;
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(ask)).routes(routes!(show)).routes(routes!(decide))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(ask, AwardAsk), route!(show, AwardLook), route!(decide, AwardDecide)]
 }
 
 /// An award that an SP asks for.

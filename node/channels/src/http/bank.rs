@@ -11,29 +11,28 @@ use mpss_domain::rails::funding::{Binding, BindingStatus, Card};
 use mpss_domain::{AccountId, BindingId, BindingRequestId, Msisdn, Outcome, Refusal, State as ProvinceState, TopUpId};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::accounts::{account_answer, of_path, unexpected};
 use super::answer;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
-use crate::http::credential::{Credential, proved_by};
+use crate::http::credential::Credential;
 use crate::intake::amount::amount;
 use crate::intake::field::{self, Shown};
 use crate::intake::json::{Secret, Str};
 use crate::intake::{EdgeCode, Problem, text};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    let by_the_bank = OpenApiRouter::new()
-        .routes(routes!(bind))
-        .routes(routes!(show))
-        .routes(routes!(unbind))
-        .routes(routes!(freeze))
-        .routes(routes!(unfreeze))
-        .routes(routes!(push))
-        .route_layer(proved_by(Credential::Bank));
-    OpenApiRouter::new().routes(routes!(confirm)).merge(by_the_bank)
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        route!(bind, Credential::Bank),
+        route!(show, Credential::Bank),
+        route!(unbind, Credential::Bank),
+        route!(freeze, Credential::Bank),
+        route!(unfreeze, Credential::Bank),
+        route!(push, Credential::Bank),
+        route!(confirm, AccountUse),
+    ]
 }
 
 /// A request to bind a card.
@@ -140,7 +139,6 @@ pub(super) fn card(bank: &Str<'_>, token: &Str<'_>, last_four: &Str<'_>, mode: &
 #[utoipa::path(
     post, path = "/v1/bank/bindings", tag = "bank", operation_id = "bind_card",
     request_body = BindAsk<'_>,
-    security(("shared_key" = [])),
     responses((status = 201, description = "The subscriber is asked", body = BindingBody)),
 )]
 pub(crate) async fn bind(State(api): State<ApiState>, call: ApiRequest) -> Answer {
@@ -193,7 +191,6 @@ fn of_binding_request(not_done: RequestError) -> Problem {
     params(
         ("id" = String, Path, description = "The binding", example = "B20260101120000000-44-00001"),
     ),
-    security(("shared_key" = [])),
     responses((status = 200, description = "The binding", body = BindingBody)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
@@ -215,7 +212,6 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     params(
         ("id" = String, Path, description = "The binding", example = "B20260101120000000-44-00001"),
     ),
-    security(("shared_key" = [])),
     responses((status = 200, description = "Ended", body = BindingEndedBody)),
 )]
 pub(crate) async fn unbind(State(api): State<ApiState>, call: ApiRequest) -> Answer {
@@ -279,7 +275,6 @@ pub(crate) struct PushedBody {
 #[utoipa::path(
     post, path = "/v1/bank/top-ups", tag = "bank", operation_id = "push_top_up",
     request_body = PushAsk<'_>,
-    security(("shared_key" = [])),
     responses((status = 201, description = "Credited", body = PushedBody)),
 )]
 pub(crate) async fn push(State(api): State<ApiState>, call: ApiRequest) -> Answer {
@@ -317,7 +312,6 @@ pub(crate) struct FreezeAsk<'a> {
         ("id" = String, Path, description = "The binding", example = "B20260101120000000-44-00001"),
     ),
     request_body = FreezeAsk<'_>,
-    security(("shared_key" = [])),
     responses((status = 200, description = "Frozen", body = super::account_body::AccountBody)),
 )]
 pub(crate) async fn freeze(State(api): State<ApiState>, call: ApiRequest) -> Answer {
@@ -341,7 +335,6 @@ pub(crate) async fn freeze(State(api): State<ApiState>, call: ApiRequest) -> Ans
     params(
         ("id" = String, Path, description = "The binding", example = "B20260101120000000-44-00001"),
     ),
-    security(("shared_key" = [])),
     responses((status = 200, description = "Unfrozen", body = super::account_body::AccountBody)),
 )]
 pub(crate) async fn unfreeze(State(api): State<ApiState>, call: ApiRequest) -> Answer {

@@ -9,17 +9,16 @@ use mpss_domain::rails::funding::{Card, FundingSource};
 use mpss_domain::{AccountId, LogTime, Refusal, State as ProvinceState};
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::answer;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::Problem;
 use crate::intake::field::Shown;
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(show, OwnUse)]
 }
 
 /// Balance of a bound card.

@@ -8,19 +8,18 @@ use mpss_domain::fulfilment::bills::{BillCeilings, BillPolicy};
 use mpss_domain::{AccountKind, Verb};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::answer;
 use super::policy::SPAN_MS_MAX;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::amount::amount;
 use crate::intake::json::Str;
 use crate::intake::{EdgeCode, Problem, field};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show, set))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(show, BooksRead), route!(set, PolicySet)]
 }
 
 const KINDS: [AccountKind; 3] = [AccountKind::Communication, AccountKind::StoredValue, AccountKind::Bank];

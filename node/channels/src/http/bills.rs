@@ -9,17 +9,16 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_gateways::sp::BillStatus;
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::answer;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::Problem;
 use crate::intake::field::{self, Shown};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(query))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(query, CatalogueRead)]
 }
 
 /// A bill as its SP says it is.

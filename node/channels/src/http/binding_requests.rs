@@ -12,22 +12,20 @@ use mpss_domain::{BindingId, BindingRequestId, LogTime, Msisdn, Outcome, Refusal
 use mpss_secrets::pan::Pan;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::accounts::{of_path, unexpected};
 use super::answer;
 use super::bank::digits;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
-use crate::http::credential::{Credential, proved_by};
+use crate::http::credential::Credential;
 use crate::intake::field::{self, Shown};
 use crate::intake::json::{Secret, Str};
 use crate::intake::{EdgeCode, Problem};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    let by_the_bank = OpenApiRouter::new().routes(routes!(refuse)).route_layer(proved_by(Credential::Bank));
-    OpenApiRouter::new().routes(routes!(ask)).routes(routes!(show)).merge(by_the_bank)
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(refuse, Credential::Bank), route!(ask, OwnUse), route!(show, SubscriberLook)]
 }
 
 /// A card-binding request (绑卡申请).
@@ -206,7 +204,6 @@ pub(crate) struct BindingRequestRefusedBody {
         ("id" = String, Path, description = "The card-binding request", example = "Q20260101120000000-44-00001"),
     ),
     request_body = RefuseAsk<'_>,
-    security(("shared_key" = [])),
     responses((status = 200, description = "Refused", body = BindingRequestRefusedBody)),
 )]
 pub(crate) async fn refuse(State(api): State<ApiState>, call: ApiRequest) -> Answer {

@@ -6,20 +6,19 @@ use mpss_domain::BindingId;
 use mpss_domain::base::ids::IssuedId;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::accounts::of_path;
 use super::answer;
 use super::bank::card;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
-use crate::http::credential::{Credential, proved_by};
+use crate::http::credential::Credential;
 use crate::intake::field::Shown;
 use crate::intake::json::Str;
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(change)).route_layer(proved_by(Credential::Bank))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(change, Credential::Bank)]
 }
 
 /// The card from now on.
@@ -55,7 +54,6 @@ pub(crate) struct ChangeAsk<'a> {
         ("id" = String, Path, description = "The binding", example = "B20260101120000000-44-00001"),
     ),
     request_body = ChangeAsk<'_>,
-    security(("shared_key" = [])),
     responses((status = 200, description = "Changed", body = CardChangedBody)),
 )]
 pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Answer {

@@ -10,18 +10,17 @@ use mpss_domain::state::journal::{JournalBody, PostingReason};
 use mpss_domain::{JournalRecord, LogTime, ProvinceId};
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::answer;
 use super::statement::{journal_cursor, reason_in_words};
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::field::{self, Shown};
 use crate::intake::{EdgeCode, Problem};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(list))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(list, BooksRead)]
 }
 
 /// Journal records looked at for one page.

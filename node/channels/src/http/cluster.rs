@@ -11,11 +11,10 @@ use mpss_domain::command::PermitGroupChange;
 use mpss_domain::staff::Act;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::answer;
 use super::leader::TO_LEADER;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::http::staff::acts::permit_group_change;
@@ -23,8 +22,8 @@ use crate::intake::field::{self, Shown};
 use crate::intake::json::Str;
 use crate::intake::{EdgeCode, Problem, text};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show)).routes(routes!(change_members))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(show, GroupLook), route!(change_members, GroupChange | LeaderTransfer)]
 }
 
 /// Log entries a replica may be behind and still count as up to date: what is under way.

@@ -7,19 +7,18 @@ use mpss_core::amount::Yuan;
 use mpss_domain::{OrderId, Outcome};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::accounts::unexpected;
 use super::answer;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::field::{self, Shown};
 use crate::intake::json::{Secret, Str};
 use crate::intake::{EdgeCode, Problem};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(confirm))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(confirm, AccountUse)]
 }
 
 /// A subscriber's word.

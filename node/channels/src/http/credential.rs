@@ -1,7 +1,6 @@
 //! Authentication of the public API's callers. A route says what its callers prove themselves with; that is checked when
 //! the request has been read, before its handler runs.
 
-use axum::Extension;
 use mpss_config::VersionedKey;
 use mpss_core::caller::{Caller, Proof, Who};
 use mpss_secrets::shared_key_signature::verify;
@@ -23,11 +22,6 @@ pub(super) enum Credential {
     SmsCentre,
     /// Each voice gateway signs with a key of its own.
     VoiceGateway,
-}
-
-/// The layer of routes whose callers must prove themselves with this.
-pub(super) const fn proved_by(credential: Credential) -> Extension<Credential> {
-    Extension(credential)
 }
 
 impl ApiParts {

@@ -8,18 +8,17 @@ use mpss_domain::fulfilment::lottery::Draw;
 use mpss_domain::{LogTime, ProductId, Refusal, State as ProvinceState, Verb, command};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::answer;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::Problem;
 use crate::intake::field::{self, Shown};
 use crate::intake::json::Str;
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(set, show)).routes(routes!(cancel))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(set, DrawSet), route!(show, CatalogueRead), route!(cancel, DrawCancel)]
 }
 
 /// The draw that bets are for.

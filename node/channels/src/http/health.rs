@@ -8,17 +8,16 @@ use axum::response::Response;
 use mpss_cluster::Role;
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::answer;
 use super::cluster::role_name;
+use crate::http::access::{Route, route};
 use crate::http::api_request::Answer;
 use crate::http::api_state::ApiState;
 use crate::intake::{EdgeCode, Problem};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(live)).routes(routes!(ready)).routes(routes!(metrics))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(live, HealthRead), route!(ready, HealthRead), route!(metrics, MetricsRead)]
 }
 
 /// A node that lives.

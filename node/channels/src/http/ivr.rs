@@ -9,14 +9,13 @@ use mpss_core::caller::Who;
 use mpss_domain::LogTime;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::answer::{self, LOG_INDEX};
 use super::query::Query;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::{ApiParts, ApiState};
-use crate::http::credential::{Credential, proved_by};
+use crate::http::credential::Credential;
 use crate::intake::json::{Secret, Str};
 use crate::intake::problem::REPLAYED;
 use crate::intake::{EdgeCode, Problem, field};
@@ -26,8 +25,8 @@ use crate::ivr::prompts::{Part, tag};
 use crate::ivr::token::{self, StepOf};
 use crate::ivr::voicexml::{self, Sheet};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(step)).route_layer(proved_by(Credential::VoiceGateway))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(step, Credential::VoiceGateway)]
 }
 
 /// Letters of a call's name at most.
@@ -159,7 +158,6 @@ struct Understood<'a> {
         ("call" = String, Path, pattern = "^[!-~]{1,64}$", description = "The gateway's name for the call: 1 to 64 visible ASCII characters"),
     ),
     request_body = StepAsk<'_>,
-    security(("shared_key" = [])),
     responses((status = 200, description = "Prompts to play and keys to collect", content(
         (AnswerBody<'_> = "application/json"),
         (String = "application/voicexml+xml"),

@@ -106,6 +106,8 @@ pub use percent::{decoded, encoded};
 pub use rate_limit::Rates;
 pub use staff::acts::{ActBody, ActChange, ActPosting};
 
+use access::Route;
+use access::operations::Operations;
 use api_state::ApiState;
 
 /// Builds the API of a node. The client that is returned calls it in process and makes the router of each listener.
@@ -176,22 +178,25 @@ fn served() -> &'static Bytes {
 struct Routes {
     router: Router<ApiState>,
     document: OpenApi,
-    operations: access::operations::Operations,
+    operations: Operations,
     /// The document as it is served.
     served: Bytes,
 }
 
 /// Made once: describing every route takes longer than the rest of a start, and a process may hold many nodes.
 static ROUTES: LazyLock<Routes> = LazyLock::new(|| {
-    let (router, mut document) = routes();
-    let operations = access::operations::describe(&mut document);
+    let mut operations = Operations::new();
+    let routes = MODULES.iter().flat_map(|module| module());
+    let frame = OpenApiRouter::with_openapi(openapi::frame());
+    let (router, mut document) =
+        routes.fold(frame, |router, route| route.register(router, &mut operations)).split_for_parts();
     openapi::complete(&mut document);
     let served = document.to_json().expect("a document can be written as JSON").into();
     Routes { router, document, operations, served }
 });
 
 /// Routes of every module, in the order of the OpenAPI document.
-const MODULES: &[fn() -> OpenApiRouter<ApiState>] = &[
+const MODULES: &[fn() -> Vec<Route>] = &[
     accounts::routes,
     top_ups::routes,
     bank::routes,
@@ -250,13 +255,6 @@ const MODULES: &[fn() -> OpenApiRouter<ApiState>] = &[
     docs::routes,
     page::routes,
 ];
-
-/// Every route, added only together with its description.
-fn routes() -> (Router<ApiState>, OpenApi) {
-    let frame = OpenApiRouter::with_openapi(openapi::frame());
-    let all = MODULES.iter().fold(frame, |all, module| all.merge(module()));
-    all.split_for_parts()
-}
 
 async fn unknown_route() -> Problem {
     EdgeCode::UnknownRoute.into()

@@ -6,16 +6,15 @@ use mpss_core::national_goods::ChangesBody;
 use mpss_core::request_error::RequestError;
 use mpss_domain::products::national_goods::CHANGES_PER_TAKE_MAX;
 use mpss_domain::{ProvinceId, State as ProvinceState};
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::answer;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::{EdgeCode, Problem};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(show, CatalogueRead)]
 }
 
 /// List changes to national products.

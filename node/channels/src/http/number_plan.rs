@@ -7,18 +7,17 @@ use mpss_domain::{LogTime, Msisdn, Operator, ProvinceId, Refusal, Verb, command}
 use mpss_routing::plan_file::{operator_name, parse_plan_bytes};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::answer;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::field::{self, Shown};
 use crate::intake::json::Str;
 use crate::intake::{EdgeCode, Problem};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(install)).routes(routes!(look_up)).routes(routes!(port))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(install, PlanInstall), route!(look_up, CatalogueRead), route!(port, NumberPort)]
 }
 
 /// Home province and operator of a number.

@@ -12,21 +12,18 @@ use utoipa::openapi::header::HeaderBuilder;
 use utoipa::openapi::path::{Operation, Parameter, ParameterBuilder, ParameterIn};
 use utoipa::openapi::response::{Response as Described, ResponseBuilder};
 use utoipa::openapi::schema::{AnyOfBuilder, ObjectBuilder, Schema, SchemaType, Type};
-use utoipa::openapi::security::{
-    ApiKey, ApiKeyValue, HttpAuthScheme, HttpBuilder, SecurityRequirement, SecurityScheme,
-};
+use utoipa::openapi::security::{ApiKey, ApiKeyValue, HttpAuthScheme, HttpBuilder, SecurityScheme};
 use utoipa::openapi::{OpenApi as Document, Ref, RefOr, Required, Server};
 use utoipa::{OpenApi, PartialSchema, ToSchema};
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::{openapi_forms, webhooks};
+use crate::http::access::{Route, route};
 use crate::http::api_state::ApiState;
 use crate::intake::EdgeCode;
 use crate::intake::problem::ProblemBody;
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(show, DocsRead)]
 }
 
 #[derive(OpenApi)]
@@ -168,9 +165,6 @@ fn complete_one(operation: &mut Operation, path: &str, changes: bool) {
         problem(operation, "503", "Temporarily unavailable; nothing happened", true);
         problem(operation, "500", "Internal error", false);
         return;
-    }
-    if path.starts_with("/v1/sp/") {
-        operation.security = Some(vec![SecurityRequirement::new(SP_SIGNATURE.0, [""; 0])]);
     }
     let parameters = operation.parameters.get_or_insert_default();
     parameters.push(RefOr::T(traceparent()));

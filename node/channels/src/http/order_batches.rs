@@ -7,19 +7,18 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{Msisdn, OrderStatus, ProvinceId};
 use mpss_routing::PeerReply;
 use serde::Deserialize;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::api_request::{Answer, ApiRequest};
 use super::api_state::ApiState;
 use super::batch::{self, BatchBody, Decided, Kind, Line, Taken};
 use super::orders::PlaceOrderAsk;
+use crate::http::access::{Route, route};
 use crate::intake::field::Shown;
 use crate::intake::problem::REPLAYED;
 use crate::intake::{EdgeCode, Problem};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(place))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(place, AccountUse)]
 }
 
 batch::described!(OrderBatch of OrderBatchRequest with PlaceOrderAsk);

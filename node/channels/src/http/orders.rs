@@ -18,27 +18,27 @@ use mpss_domain::{
 use mpss_secrets::password::PaymentPassword;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::accounts::{of_path, unexpected};
 use super::batch::Taken;
 use super::order_body::{OrderBody, OrderFound, RefundPart};
 use super::{answer, shipping};
 use crate::guard::{PREFER, WAIT_MAX};
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::{ApiParts, ApiState};
 use crate::intake::amount::amount;
 use crate::intake::json::{Secret, Str};
 use crate::intake::{EdgeCode, Problem, field, text};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new()
-        .routes(routes!(place))
-        .routes(routes!(show))
-        .routes(routes!(reverse))
-        .routes(routes!(refund))
-        .routes(routes!(deliver))
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        route!(place, AccountUse),
+        route!(show, OrderLook),
+        route!(reverse, OrderReverse | OwnOrder),
+        route!(refund, OrderRefund | OwnOrder),
+        route!(deliver, OrderSettleDelivery | OwnOrder),
+    ]
 }
 
 /// Pieces in one order at most.

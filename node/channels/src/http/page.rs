@@ -13,14 +13,13 @@ use mpss_core::amount::{Yuan, YuanSum};
 use mpss_domain::cold::Sales;
 use mpss_domain::{BusinessDay, LogTime, RowCounts, State as ProvinceState};
 use parking_lot::Mutex;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::cluster::{ClusterBody, ReplicaBody};
+use crate::http::access::{Route, route};
 use crate::http::api_state::ApiState;
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(show, GroupLook)]
 }
 
 /// Pages of the public API load nothing, run nothing and are nobody's frame.

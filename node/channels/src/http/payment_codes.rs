@@ -10,13 +10,12 @@ use mpss_domain::{AccountId, LogTime, Outcome, ProductId};
 use mpss_secrets::code_digits::CodeDigits;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::accounts::{of_path, unexpected};
 use super::answer;
 use super::order_body::OrderBody;
 use super::orders::QUANTITY_MAX;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::amount::amount;
@@ -24,8 +23,8 @@ use crate::intake::field::{self, Shown};
 use crate::intake::json::{Secret, Str};
 use crate::intake::{EdgeCode, Problem};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(issue)).routes(routes!(place))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(issue, AccountUse), route!(place, AccountUse)]
 }
 
 /// A request for a payment code.

@@ -12,19 +12,18 @@ use mpss_domain::{BusinessDay, LogTime, OrderId, Outcome, ProductId, Refusal, St
 use mpss_secrets::card_cipher::{CardCipher, CardPin};
 use serde::{Deserialize, Serialize, Serializer};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::accounts::unexpected;
 use super::answer;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::{ApiParts, ApiState};
 use crate::intake::field::{self, Shown};
 use crate::intake::json::{Secret, Str};
 use crate::intake::{EdgeCode, Problem};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(load)).routes(routes!(stock)).routes(routes!(reveal))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(load, CardsLoad), route!(stock, SpLook), route!(reveal, OwnUse)]
 }
 
 /// A batch of cards.

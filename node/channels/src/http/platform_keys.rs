@@ -5,16 +5,15 @@ use mpss_secrets::certificate::{AccountingKey, PublicKey};
 use mpss_secrets::platform_keys::{PublishedKey, published};
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::answer;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::{EdgeCode, Problem};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(show, DocsRead)]
 }
 
 /// One public key of the platform.

@@ -8,18 +8,17 @@ use mpss_domain::accounts::Ceilings;
 use mpss_domain::accounts::policy::Policy;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::answer;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::amount::amount;
 use crate::intake::json::Str;
 use crate::intake::{EdgeCode, Problem, field};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show, set))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(show, BooksRead), route!(set, PolicySet)]
 }
 
 /// Windows and bounds of time are at most ten years, in ms.

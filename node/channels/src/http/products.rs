@@ -10,11 +10,10 @@ use mpss_domain::products::{Application, Product, ProductStatus, Terms};
 use mpss_domain::{LogTime, Outcome, ProductId, ProvinceId, Refusal, Scope, SpId, Verb, command};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::accounts::unexpected;
 use super::answer;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::amount::amount;
@@ -22,14 +21,17 @@ use crate::intake::field::{self, Shown};
 use crate::intake::json::Str;
 use crate::intake::{EdgeCode, Problem, text};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new()
-        .routes(routes!(upload, list))
-        .routes(routes!(show, change))
-        .routes(routes!(review))
-        .routes(routes!(publish))
-        .routes(routes!(withdraw))
-        .routes(routes!(delete))
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        route!(upload, ProductUpload),
+        route!(list, GoodsLook),
+        route!(show, SpLook),
+        route!(change, ProductUpload),
+        route!(review, ProductReview),
+        route!(publish, ProductPublish),
+        route!(withdraw, ProductWithdraw),
+        route!(delete, ProductDelete),
+    ]
 }
 
 /// Products on one page at most.

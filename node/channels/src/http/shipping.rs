@@ -8,18 +8,17 @@ use mpss_domain::fulfilment::shipping::{Recipient, Sent, Shipment};
 use mpss_domain::{LogTime, OrderId, Verb, command};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::order_body::OrderBody;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::field::{self, Shown};
 use crate::intake::json::Str;
 use crate::intake::{EdgeCode, Problem, text};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(ship)).routes(routes!(receive))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(ship, OrderSettleDelivery | OwnOrder), route!(receive, OwnUse)]
 }
 
 /// The goods of an order.

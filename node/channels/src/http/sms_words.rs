@@ -6,19 +6,18 @@ use mpss_core::caller::CallerRequest;
 use mpss_domain::Msisdn;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::answer;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
-use crate::http::credential::{Credential, proved_by};
+use crate::http::credential::Credential;
 use crate::intake::field;
 use crate::intake::json::{Secret, Str};
 use crate::intake::{EdgeCode, Problem};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(hear)).route_layer(proved_by(Credential::SmsCentre))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(hear, Credential::SmsCentre)]
 }
 
 /// Letters of one message at most.
@@ -57,7 +56,6 @@ pub(crate) struct HeardBody {
 #[utoipa::path(
     post, path = "/v1/sms/words", tag = "accounts", operation_id = "hear_sms_words",
     request_body = WordsAsk<'_>,
-    security(("shared_key" = [])),
     responses((status = 200, description = "Received, executed and answered", body = HeardBody)),
 )]
 pub(crate) async fn hear(State(api): State<ApiState>, call: ApiRequest) -> Answer {

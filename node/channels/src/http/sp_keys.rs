@@ -11,20 +11,19 @@ use mpss_domain::{LogTime, Outcome, Refusal, SpId, Verb, command};
 use mpss_secrets::message_signature::CheckKey;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 use zeroize::Zeroizing;
 
 use super::accounts::unexpected;
 use super::answer;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::{ApiParts, ApiState};
 use crate::intake::field::{self, Shown};
 use crate::intake::json::{Secret, Str};
 use crate::intake::{EdgeCode, Problem};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(set, list)).routes(routes!(end))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(set, SpKeySet), route!(list, SpLook), route!(end, SpKeyEnd)]
 }
 
 /// Characters of the secret of the ISAG's header, at least and at most.

@@ -9,23 +9,24 @@ use mpss_domain::sps::admission::RiskGrade;
 use mpss_domain::{LogTime, Outcome, ProvinceId, Refusal, SpId, Verb, command};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::accounts::unexpected;
 use super::answer;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::field::{self, Shown};
 use crate::intake::json::Str;
 use crate::intake::{Problem, text};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new()
-        .routes(routes!(admit, list))
-        .routes(routes!(show))
-        .routes(routes!(suspend))
-        .routes(routes!(resume))
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        route!(admit, SpAdd),
+        route!(list, GoodsLook),
+        route!(show, SpLook),
+        route!(suspend, SpSuspend),
+        route!(resume, SpResume),
+    ]
 }
 
 /// SPs on one page at most.

@@ -8,18 +8,17 @@ use mpss_domain::state::journal::{JournalBody, PostingReason, StatementLine};
 use mpss_domain::{AccountId, JournalRecord, LogTime, Money, Msisdn, ProvinceId, RecordPosition, Refusal, SpId};
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::answer;
 use super::query::Query;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::{ApiParts, ApiState};
 use crate::intake::field::{self, Shown};
 use crate::intake::{EdgeCode, Problem};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(show, SubscriberLook)]
 }
 
 /// Entries on one page at most.

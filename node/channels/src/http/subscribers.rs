@@ -8,19 +8,18 @@ use mpss_domain::{CustomerCode, Msisdn, NumberPlan, ProvinceId, Refusal, Verb, c
 use mpss_routing::plan_file::operator_name;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::account_body::AccountBody;
 use super::answer;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::field::{self, Shown};
 use crate::intake::json::Str;
 use crate::intake::{EdgeCode, Problem};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show)).routes(routes!(record_tier))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(show, SubscriberLook), route!(record_tier, SubscriberTier)]
 }
 
 /// A subscriber.

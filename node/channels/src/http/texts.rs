@@ -6,16 +6,15 @@ use mpss_domain::sms::{PartStatus, SmsStatus, Text};
 use mpss_domain::{Effect, EffectId, LogTime, Msisdn, State as ProvinceState};
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::answer;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::field::{self, Shown};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(show, SubscriberLook)]
 }
 
 /// Texts shown when nothing is said, and at most: the newest.

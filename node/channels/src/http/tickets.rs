@@ -11,19 +11,18 @@ use mpss_domain::{LogTime, OrderId, Outcome, Refusal, State as ProvinceState, Ve
 use mpss_secrets::ticket_signer::TicketSigner;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::accounts::unexpected;
 use super::answer;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::{ApiParts, ApiState};
 use crate::intake::field::{self, Shown};
 use crate::intake::json::Str;
 use crate::intake::{EdgeCode, Problem};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show)).routes(routes!(check))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(show, OwnUse), route!(check, TicketCheck)]
 }
 
 /// The tickets of an order.

@@ -15,13 +15,12 @@ use mpss_secrets::card_cipher::CardPin;
 use mpss_secrets::password::PaymentPassword;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::accounts::{of_path, unexpected};
 use super::order_body::CallPart;
 use super::orders::{preference_applied, wait_preferred};
 use super::{answer, bank_top_up, recharge};
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::{ApiParts, ApiState};
 use crate::intake::amount::amount;
@@ -29,8 +28,8 @@ use crate::intake::field::{self, Shown};
 use crate::intake::json::{Secret, Str};
 use crate::intake::{EdgeCode, Problem};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(make)).routes(routes!(show))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(make, AccountUse | CashTopUp), route!(show, SubscriberLook)]
 }
 
 /// A top-up.

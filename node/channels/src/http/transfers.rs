@@ -7,11 +7,10 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{AccountId, LogTime, Msisdn, Outcome, ProvinceId, Refusal, Transfer, TransferId, TransferStatus};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::accounts::unexpected;
 use super::answer;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::amount::amount;
@@ -19,8 +18,8 @@ use crate::intake::field::{self, Shown};
 use crate::intake::json::{Secret, Str};
 use crate::intake::{EdgeCode, Problem};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(make)).routes(routes!(show))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(make, AccountUse), route!(show, SubscriberLook)]
 }
 
 /// A transfer to be made.

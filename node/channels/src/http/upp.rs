@@ -21,26 +21,25 @@ use mpss_domain::{
 };
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::accounts::unexpected;
 use super::answer;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::{ApiParts, ApiState};
-use crate::http::credential::{Credential, proved_by};
+use crate::http::credential::Credential;
 use crate::intake::field::{self, Shown};
 use crate::intake::json::{Secret, Str};
 use crate::intake::{EdgeCode, Problem, text};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new()
-        .routes(routes!(pay))
-        .routes(routes!(show))
-        .routes(routes!(reverse))
-        .routes(routes!(refund))
-        .routes(routes!(confirm))
-        .route_layer(proved_by(Credential::Upp))
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        route!(pay, Credential::Upp),
+        route!(show, Credential::Upp),
+        route!(reverse, Credential::Upp),
+        route!(refund, Credential::Upp),
+        route!(confirm, Credential::Upp),
+    ]
 }
 
 impl ApiParts {
@@ -191,7 +190,6 @@ fn paid(reply: &Reply) -> Answer {
 #[utoipa::path(
     post, path = "/v1/upp/payments", tag = "upp", operation_id = "pay_upp_order",
     request_body = PayAsk<'_>,
-    security(("shared_key" = [])),
     responses(
         (status = 201, description = "Paid: deliver", body = UppOrderBody),
         (status = 202, description = "Pending: nobody knows yet; do not deliver", body = UppOrderBody),
@@ -227,7 +225,6 @@ pub(crate) async fn pay(State(api): State<ApiState>, call: ApiRequest) -> Answer
         ("id" = String, Path, pattern = "^[A-Za-z0-9._-]{1,32}$", description = "The UPP's number of the order", example = "UPP202601010000001"),
         ("msisdn" = String, Query, description = "The payer's number; the home province is found by it", example = "18912345678"),
     ),
-    security(("shared_key" = [])),
     responses((status = 200, description = "The order", body = UppOrderBody)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
@@ -272,7 +269,6 @@ pub(crate) struct ReverseAsk<'a> {
         ("id" = String, Path, pattern = "^[A-Za-z0-9._-]{1,32}$", description = "The UPP's number of the order", example = "UPP202601010000001"),
     ),
     request_body = ReverseAsk<'_>,
-    security(("shared_key" = [])),
     responses((status = 200, description = "Reversed, or the money is on its way back", body = UppOrderBody)),
 )]
 pub(crate) async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> Answer {
@@ -316,7 +312,6 @@ pub(crate) struct RefundAsk<'a> {
         ("id" = String, Path, pattern = "^[A-Za-z0-9._-]{1,32}$", description = "The UPP's number of the order", example = "UPP202601010000001"),
     ),
     request_body = RefundAsk<'_>,
-    security(("shared_key" = [])),
     responses((status = 200, description = "Refunded, or the money is on its way back", body = UppOrderBody)),
 )]
 pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> Answer {
@@ -353,7 +348,6 @@ pub(crate) struct ConfirmAsk<'a> {
         ("id" = String, Path, pattern = "^[A-Za-z0-9._-]{1,32}$", description = "The UPP's number of the order", example = "UPP202601010000001"),
     ),
     request_body = ConfirmAsk<'_>,
-    security(("shared_key" = [])),
     responses((status = 200, description = "Recorded; `status` says whether it is paid still", body = UppOrderBody)),
 )]
 pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> Answer {

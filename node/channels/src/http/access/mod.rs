@@ -39,6 +39,7 @@ mod owner;
 pub(super) mod rates;
 
 use operations::Operation;
+pub(super) use operations::{Route, route};
 
 /// In a request: a subscriber's session, beside a channel's token. In an answer: the session, renewed.
 pub(super) const SESSION: HeaderName = HeaderName::from_static("mpss-session");
@@ -119,6 +120,9 @@ async fn pass(api: &ApiState, door: Option<Door>, request: Request, next: Next) 
     let masks = is_gift || caller.rights().is_some() && masking::shows_subscribers(operation.acts[0]);
     let is_staff = caller.rights().is_some();
     visitor.parts.extensions.insert(caller);
+    if let Some(credential) = operation.credential {
+        visitor.parts.extensions.insert(credential);
+    }
     let mut response = next.run(Request::from_parts(visitor.parts, body)).await;
     response.headers_mut().extend(session.and_then(|token| Some((SESSION, HeaderValue::try_from(token).ok()?))));
     if is_staff || operation.acts == [Act::PartnerCall] && response.status().is_success() {

@@ -5,15 +5,14 @@ use mpss_core::accounting::alarms::holding;
 use mpss_core::request_error::RequestError;
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
+use crate::http::access::{Route, route};
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(list))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(list, AccountingRead)]
 }
 
 /// The alarms that hold now.

@@ -10,17 +10,16 @@ use mpss_domain::accounting::cdrs::{CdrFile, Receipt, Rendered};
 use mpss_domain::{Outcome, Verb};
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::uploads::request_of_file;
+use crate::http::access::{Route, route};
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::{EdgeCode, Problem, field};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(list)).routes(routes!(show)).routes(routes!(receipt)).routes(routes!(close))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(list, CdrRead), route!(show, CdrRead), route!(receipt, CdrReceipt), route!(close, CdrClose)]
 }
 
 /// Files on a page: as a rule, and at most.

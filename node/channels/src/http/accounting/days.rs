@@ -11,17 +11,16 @@ use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{BusinessDay, Refusal};
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::positions::PairBody;
+use crate::http::access::{Route, route};
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::{EdgeCode, Problem};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(list)).routes(routes!(show)).routes(routes!(certificate))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(list, DayRead), route!(show, DayRead), route!(certificate, DayRead)]
 }
 
 /// Where a day stands.

@@ -12,16 +12,15 @@ use mpss_domain::LogTime;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::lines::{ClearingLine, LineKind};
 use mpss_formats::{CanonicalWriter, Line};
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::uploads::day_of;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::{Problem, field};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(show, AccountingRead)]
 }
 
 fn write(file: &mut CanonicalWriter, at: LogTime, line: &ClearingLine) {

@@ -1,8 +1,6 @@
 //! The doors of accounting (accounting 7.2).
 
-use utoipa_axum::router::OpenApiRouter;
-
-use super::api_state::ApiState;
+use crate::http::access::Route;
 
 mod alarms;
 mod balancing;
@@ -21,7 +19,7 @@ mod terms;
 pub(crate) mod uploads;
 
 /// Routes of every module, in the order of the OpenAPI document.
-const MODULES: &[fn() -> OpenApiRouter<ApiState>] = &[
+const MODULES: &[fn() -> Vec<Route>] = &[
     cdrs::routes,
     uploads::routes,
     reconciliations::routes,
@@ -36,6 +34,6 @@ const MODULES: &[fn() -> OpenApiRouter<ApiState>] = &[
     custody::routes,
 ];
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    MODULES.iter().fold(OpenApiRouter::new(), |all, module| all.merge(module()))
+pub(super) fn routes() -> Vec<Route> {
+    MODULES.iter().flat_map(|module| module()).collect()
 }

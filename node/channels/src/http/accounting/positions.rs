@@ -7,16 +7,15 @@ use mpss_domain::accounting::days::{DayStatus, Netting, Position};
 use mpss_domain::{BusinessDay, ProvinceId};
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::days::{day_in_path, not_there, view};
+use crate::http::access::{Route, route};
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(show, DayRead)]
 }
 
 /// What two provinces owe each other.

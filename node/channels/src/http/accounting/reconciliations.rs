@@ -12,18 +12,17 @@ use mpss_domain::base::ids::RunId;
 use mpss_domain::{Money, Refusal, State as ProvinceState};
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::uploads::day_of;
+use crate::http::access::{Route, route};
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::http::orders::{preference_applied, wait_preferred};
 use crate::intake::{Problem, field};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(list)).routes(routes!(show))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(list, AccountingRead), route!(show, AccountingRead)]
 }
 
 /// Runs on a page: as a rule, and at most.

@@ -17,20 +17,18 @@ use mpss_domain::{BusinessDay, Outcome, Refusal};
 use mpss_formats::{Checked, Fault};
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
+use crate::http::access::{Route, route};
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
-use crate::http::credential::{Credential, proved_by};
+use crate::http::credential::Credential;
 use crate::http::query::Query;
 use crate::intake::request_id::IDEMPOTENCY_KEY;
 use crate::intake::{EdgeCode, Problem, field};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    let of_sps = OpenApiRouter::new().routes(routes!(send_own)).route_layer(proved_by(Credential::Sp));
-    OpenApiRouter::new().routes(routes!(send)).merge(of_sps)
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(send_own, Credential::Sp), route!(send, ReconUpload)]
 }
 
 const SP_PATH: &str = "/v1/sp/reconciliation-files/";

@@ -13,10 +13,9 @@ use mpss_domain::fulfilment::lottery::awards::AwardStatus;
 use mpss_domain::{AwardId, Outcome, Refusal, SpId, Verb};
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::key_of;
+use crate::http::access::{Route, route};
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
@@ -25,8 +24,8 @@ use crate::intake::csv_file::{self, CsvFile};
 use crate::intake::field::{self, Shown};
 use crate::intake::{EdgeCode, Problem, text};
 
-pub(in crate::http) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(send))
+pub(in crate::http) fn routes() -> Vec<Route> {
+    vec![route!(send, AwardAsk)]
 }
 
 /// Lines of a file that are under way at once: they share log entries.

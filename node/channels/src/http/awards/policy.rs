@@ -7,9 +7,8 @@ use mpss_domain::fulfilment::lottery::awards::AwardPolicy;
 use mpss_domain::{AccountKind, Money, Verb};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
+use crate::http::access::{Route, route};
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
@@ -17,8 +16,8 @@ use crate::intake::amount::amount;
 use crate::intake::json::Str;
 use crate::intake::{EdgeCode, Problem, field};
 
-pub(in crate::http) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show, set))
+pub(in crate::http) fn routes() -> Vec<Route> {
+    vec![route!(show, BooksRead), route!(set, PolicySet)]
 }
 
 /// Rules for awards that are data.

@@ -8,9 +8,8 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{Outcome, Refusal, SpId, Verb, command};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
+use crate::http::access::{Route, route};
 use crate::http::accounts::unexpected;
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
@@ -20,8 +19,8 @@ use crate::intake::amount::amount;
 use crate::intake::field::{self, Shown};
 use crate::intake::json::Str;
 
-pub(in crate::http) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show, move_money))
+pub(in crate::http) fn routes() -> Vec<Route> {
+    vec![route!(show, AwardLook), route!(move_money, PoolIn | PoolOut)]
 }
 
 /// A deposit into a prize pool, or a withdrawal.

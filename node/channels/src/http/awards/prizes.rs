@@ -7,16 +7,15 @@ use mpss_domain::fulfilment::lottery::awards::{Prize, PrizeWaits};
 use mpss_domain::{AwardId, LogTime, OrderId};
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
+use crate::http::access::{Route, route};
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::field::Shown;
 
-pub(in crate::http) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(waiting))
+pub(in crate::http) fn routes() -> Vec<Route> {
+    vec![route!(waiting, SubscriberLook)]
 }
 
 /// Prizes that are shown at once.

@@ -13,11 +13,9 @@ use mpss_domain::Refusal;
 use pulldown_cmark::{Options, Parser, html::push_html};
 use serde::Deserialize;
 use serde_json::Value;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::page::html;
-use crate::http::api_state::ApiState;
+use crate::http::access::{Route, route};
 use crate::intake::EdgeCode;
 
 mod reference;
@@ -31,13 +29,14 @@ const SHOP_JAVA: &str = include_str!("../../../../../docs/examples/Shop.java");
 /// Programs are shown, not run or saved.
 const TEXT: HeaderValue = HeaderValue::from_static("text/plain; charset=utf-8");
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new()
-        .routes(routes!(show))
-        .routes(routes!(errors))
-        .routes(routes!(become_an_sp))
-        .routes(routes!(shop_py))
-        .routes(routes!(shop_java))
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        route!(show, DocsRead),
+        route!(errors, DocsRead),
+        route!(become_an_sp, DocsRead),
+        route!(shop_py, DocsRead),
+        route!(shop_java, DocsRead),
+    ]
 }
 
 #[derive(Template)]

@@ -29,10 +29,9 @@ use mpss_domain::command::{UploadProduct, UploadTarget};
 use mpss_domain::{GoodsReference, Outcome, ProductId, Refusal, SpId, Verb};
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::products::UploadAsk;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::in_flight::Place;
@@ -45,8 +44,8 @@ mod columns;
 
 use columns::{Column, Header, LINES_MAX};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(send))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(send, ProductUpload)]
 }
 
 /// The one resource that takes files of goods.

@@ -4,22 +4,21 @@ use axum::extract::State;
 use mpss_domain::{AwardId, Outcome, Refusal, SpId, Verb, command};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::own_key;
+use crate::http::access::{Route, route};
 use crate::http::accounts::unexpected;
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::http::awards::{AwardBody, key_of};
-use crate::http::credential::{Credential, proved_by};
+use crate::http::credential::Credential;
 use crate::intake::amount::amount;
 use crate::intake::json::Str;
 use crate::intake::{EdgeCode, Problem, field, text};
 
-pub(in crate::http) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(ask)).routes(routes!(show)).route_layer(proved_by(Credential::Sp))
+pub(in crate::http) fn routes() -> Vec<Route> {
+    vec![route!(ask, Credential::Sp), route!(show, Credential::Sp)]
 }
 
 /// An award that an SP asks for; who gives it is who has signed.

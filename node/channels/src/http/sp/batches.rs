@@ -4,21 +4,20 @@ use axum::extract::State;
 use mpss_core::caller::CallerRequest;
 use mpss_core::serving::AskCharge;
 use mpss_domain::{Msisdn, Outcome, Verb, command};
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::awards::SpAwardAsk;
 use super::charges::ChargeAsk;
+use crate::http::access::{Route, route};
 use crate::http::accounts::unexpected;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::http::batch::{self, BatchBody, Decided, Kind, Line, Taken};
-use crate::http::credential::{Credential, proved_by};
+use crate::http::credential::Credential;
 use crate::intake::field::Shown;
 use crate::intake::{EdgeCode, Problem};
 
-pub(in crate::http) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(charge)).routes(routes!(award)).route_layer(proved_by(Credential::Sp))
+pub(in crate::http) fn routes() -> Vec<Route> {
+    vec![route!(charge, Credential::Sp), route!(award, Credential::Sp)]
 }
 
 batch::described!(SpChargeBatch of SpChargeBatchRequest with ChargeAsk);

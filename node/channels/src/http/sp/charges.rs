@@ -7,22 +7,21 @@ use mpss_core::serving::AskCharge;
 use mpss_domain::{AccountKind, AccountSelector, Channel, Outcome, ProvinceId, SpId};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::order_body::SpOrderBody;
 use super::own_key;
+use crate::http::access::{Route, route};
 use crate::http::accounts::{of_path, unexpected};
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
-use crate::http::credential::{Credential, proved_by};
+use crate::http::credential::Credential;
 use crate::http::orders::QUANTITY_MAX;
 use crate::intake::json::Str;
 use crate::intake::{Problem, field};
 
-pub(in crate::http) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(ask)).routes(routes!(charge)).route_layer(proved_by(Credential::Sp))
+pub(in crate::http) fn routes() -> Vec<Route> {
+    vec![route!(ask, Credential::Sp), route!(charge, Credential::Sp)]
 }
 
 /// A purchase that an SP begins for a subscriber, of a product of its own.

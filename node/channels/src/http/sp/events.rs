@@ -18,20 +18,19 @@ use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{AwardId, JournalRecord, LogTime, OrderId, OrderStatus, RefundId, Refusal, SpId};
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::number;
+use crate::http::access::{Route, route};
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::{ApiParts, ApiState};
-use crate::http::credential::{Credential, proved_by};
+use crate::http::credential::Credential;
 use crate::http::orders::{preference_applied, wait_preferred};
 use crate::intake::field::Shown;
 use crate::intake::{EdgeCode, Problem};
 
-pub(in crate::http) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(list)).route_layer(proved_by(Credential::Sp))
+pub(in crate::http) fn routes() -> Vec<Route> {
+    vec![route!(list, Credential::Sp)]
 }
 
 /// Events in one answer at most.

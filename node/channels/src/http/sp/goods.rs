@@ -7,19 +7,18 @@ use axum::extract::State;
 use mpss_domain::SpId;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::own_key;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
-use crate::http::credential::{Credential, proved_by};
+use crate::http::credential::Credential;
 use crate::http::product_files::{self, AnswerLine, Whose};
 use crate::http::products::{self, ProductBody, UploadAsk};
 use crate::intake::json::Str;
 
-pub(in crate::http) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(upload)).routes(routes!(send)).route_layer(proved_by(Credential::Sp))
+pub(in crate::http) fn routes() -> Vec<Route> {
+    vec![route!(upload, Credential::Sp), route!(send, Credential::Sp)]
 }
 
 /// The one resource of SPs that takes files of goods.

@@ -7,29 +7,28 @@ use mpss_domain::{OrderId, Reply};
 use mpss_domain::{Outcome, Refusal, Verb, command};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::order_body::{SpOrderBody, SpOrderFound};
 use super::own_key;
+use crate::http::access::{Route, route};
 use crate::http::accounts::{of_path, unexpected};
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::{ApiParts, ApiState};
-use crate::http::credential::{Credential, proved_by};
+use crate::http::credential::Credential;
 use crate::http::order_body::RefundPart;
 use crate::http::orders::{DeliveryAsk, RefundAsk, preference_applied, wait_preferred};
 use crate::intake::amount::amount;
 use crate::intake::json::Str;
 use crate::intake::{Problem, field, text};
 
-pub(in crate::http) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new()
-        .routes(routes!(show))
-        .routes(routes!(reverse))
-        .routes(routes!(refund))
-        .routes(routes!(deliver))
-        .route_layer(proved_by(Credential::Sp))
+pub(in crate::http) fn routes() -> Vec<Route> {
+    vec![
+        route!(show, Credential::Sp),
+        route!(reverse, Credential::Sp),
+        route!(refund, Credential::Sp),
+        route!(deliver, Credential::Sp),
+    ]
 }
 
 impl ApiParts {

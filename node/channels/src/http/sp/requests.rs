@@ -7,19 +7,18 @@ use mpss_domain::cold::Name;
 use mpss_domain::{AwardId, OrderId, Outcome, RefundId};
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
+use crate::http::access::{Route, route};
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
-use crate::http::credential::{Credential, proved_by};
+use crate::http::credential::Credential;
 use crate::intake::field::Shown;
 use crate::intake::request_id::RequestKey;
 use crate::intake::{EdgeCode, Problem};
 
-pub(in crate::http) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show)).route_layer(proved_by(Credential::Sp))
+pub(in crate::http) fn routes() -> Vec<Route> {
+    vec![route!(show, Credential::Sp)]
 }
 
 /// Result of an earlier request.

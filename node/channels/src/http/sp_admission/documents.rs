@@ -8,9 +8,8 @@ use mpss_domain::sps::admission::{Document, DocumentKind};
 use mpss_domain::{BusinessDay, SpApplicationId, SpId, Verb, command};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
+use crate::http::access::{Route, route};
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
@@ -18,8 +17,8 @@ use crate::intake::field::{self, Shown};
 use crate::intake::json::Str;
 use crate::intake::{EdgeCode, Problem, text};
 
-pub(in crate::http) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(renew)).routes(routes!(due))
+pub(in crate::http) fn routes() -> Vec<Route> {
+    vec![route!(renew, SpDocument), route!(due, ApplicationLook)]
 }
 
 /// Default look-ahead, in days.

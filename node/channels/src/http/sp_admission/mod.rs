@@ -11,12 +11,11 @@ use mpss_domain::sps::admission::{AdmissionStatus, Contact, SettlementAccount, S
 use mpss_domain::{LogTime, Outcome, ProvinceId, Refusal, SpApplicationId, SpId, Verb};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use self::documents::DocumentWire;
 use super::accounts::unexpected;
 use super::answer;
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::field::{self, Shown};
@@ -27,8 +26,8 @@ pub(super) mod documents;
 pub(super) mod policy;
 pub(super) mod review;
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(ask, list)).routes(routes!(show))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(ask, SpEnter), route!(list, ApplicationLook), route!(show, ApplicationLook)]
 }
 
 /// Applications on one page at most.

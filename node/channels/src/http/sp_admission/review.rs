@@ -8,10 +8,9 @@ use mpss_domain::sps::admission::ask::Verdict;
 use mpss_domain::{Outcome, SpApplicationId, Verb, command};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::ApplicationMoved;
+use crate::http::access::{Route, route};
 use crate::http::accounts::unexpected;
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
@@ -20,8 +19,8 @@ use crate::intake::field::{self, Shown};
 use crate::intake::json::Str;
 use crate::intake::{EdgeCode, Problem, text};
 
-pub(in crate::http) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(decide))
+pub(in crate::http) fn routes() -> Vec<Route> {
+    vec![route!(decide, SpAdmit)]
 }
 
 /// The words for risk grades.

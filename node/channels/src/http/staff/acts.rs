@@ -13,10 +13,9 @@ use mpss_domain::{ActId, Effect, Msisdn, Outcome, Refusal, State as ProvinceStat
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::{ActTaken, act, names_of};
+use crate::http::access::{Route, route};
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
@@ -25,8 +24,8 @@ use crate::intake::{Problem, text};
 /// Time in which an approved change of the group must be made, in ms.
 const PERMIT_MS: u64 = 3_600_000;
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(list)).routes(routes!(show)).routes(routes!(decide))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(list, ActLook), route!(show, ActLook), route!(decide, ActDecide)]
 }
 
 /// An act that needs a second person.

@@ -11,9 +11,8 @@ use mpss_domain::{PaymentId, Refusal, Verb};
 use mpss_secrets::message_signature::between_provinces::Covered;
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
+use crate::http::access::{Route, route};
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
@@ -23,12 +22,13 @@ use crate::intake::{EdgeCode, Problem, field};
 /// Records read for one page.
 const PAGE: usize = 1_000;
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new()
-        .routes(routes!(lines))
-        .routes(routes!(checkpoints))
-        .routes(routes!(witness_anew))
-        .routes(routes!(signature))
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        route!(lines, AuditRead),
+        route!(checkpoints, AuditExport),
+        route!(witness_anew, WitnessAnew),
+        route!(signature, AuditRead),
+    ]
 }
 
 /// A page of the audit log.

@@ -11,9 +11,8 @@ use mpss_domain::staff::{Act, ActStatus};
 use mpss_secrets::fingerprints;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
+use crate::http::access::{Route, route};
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
@@ -24,8 +23,8 @@ const PAGE: usize = 5_000;
 /// Values in one command.
 const AT_ONCE: usize = 200;
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show)).routes(routes!(install)).routes(routes!(reseal))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(show, GroupLook), route!(install, CaInstall), route!(reseal, SecretRotate)]
 }
 
 /// The keys of one node, without their secrets.

@@ -8,11 +8,11 @@ use mpss_domain::staff::{Name, Role};
 use mpss_domain::{Outcome, Reply, Verb};
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
 
 use super::answer;
 use super::api_request::Answer;
 use super::api_state::ApiState;
+use crate::http::access::Route;
 use crate::intake::{EdgeCode, Problem, field};
 
 pub(super) mod acts;
@@ -23,14 +23,19 @@ mod policy;
 mod sessions;
 mod tokens;
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    sessions::routes()
-        .merge(people::routes())
-        .merge(tokens::routes())
-        .merge(acts::routes())
-        .merge(policy::routes())
-        .merge(audit::routes())
-        .merge(keys::routes())
+pub(super) fn routes() -> Vec<Route> {
+    [
+        sessions::routes(),
+        people::routes(),
+        tokens::routes(),
+        acts::routes(),
+        policy::routes(),
+        audit::routes(),
+        keys::routes(),
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
 }
 
 /// An act that is done, or waits for a second person.

@@ -10,10 +10,9 @@ use mpss_domain::{Msisdn, Verb};
 use mpss_secrets::staff_keys::{digest, draw};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::{ActTaken, act, names_of};
+use crate::http::access::{Route, route};
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
@@ -22,13 +21,15 @@ use crate::intake::{EdgeCode, Problem, field, text};
 /// The longest `sub` of OpenID Connect, in characters.
 const ACCOUNT_CHARS_MAX: usize = 255;
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new()
-        .routes(routes!(list))
-        .routes(routes!(add, set_roles))
-        .routes(routes!(invite))
-        .routes(routes!(suspend))
-        .routes(routes!(recover))
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        route!(list, PeopleLook),
+        route!(add, PersonAdd),
+        route!(set_roles, PersonRole),
+        route!(invite, PersonFactor),
+        route!(suspend, PersonSuspend),
+        route!(recover, PersonRecover),
+    ]
 }
 
 /// The roles of a person.

@@ -6,17 +6,16 @@ use mpss_domain::Verb;
 use mpss_domain::staff::ActPolicy;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
+use crate::http::access::{Route, route};
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::amount::amount;
 use crate::intake::field;
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show, set))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(show, BooksRead), route!(set, PolicySet)]
 }
 
 /// The thresholds of the second person; they can only be stricter than at first.

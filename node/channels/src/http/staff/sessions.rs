@@ -8,18 +8,17 @@ use mpss_domain::Verb;
 use mpss_domain::staff::people::{ChangePerson, PersonChange};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::{ActTaken, act};
+use crate::http::access::{Route, route};
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::json::Secret;
 use crate::intake::{EdgeCode, field};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(begin)).routes(routes!(show)).routes(routes!(sign_in)).routes(routes!(sign_out))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(begin, AccountUse), route!(show, OwnUse), route!(sign_in, SignIn), route!(sign_out, SignOut)]
 }
 
 /// A subscriber's proof.

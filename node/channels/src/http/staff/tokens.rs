@@ -12,10 +12,9 @@ use mpss_domain::{Money, Verb};
 use mpss_secrets::staff_keys::{digest, draw_token};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::{ActTaken, act, names_of};
+use crate::http::access::{Route, route};
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
@@ -25,8 +24,13 @@ use crate::intake::{EdgeCode, Problem, field};
 const DAYS_MAX: u16 = 730;
 const NETWORKS_MAX: usize = 16;
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(list)).routes(routes!(make)).routes(routes!(end)).routes(routes!(set_channel))
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        route!(list, PeopleLook),
+        route!(make, TokenMake),
+        route!(end, TokenEnd | ChannelEnd),
+        route!(set_channel, ChannelSet),
+    ]
 }
 
 /// Terms of a script's token.

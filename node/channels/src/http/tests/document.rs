@@ -54,8 +54,8 @@ async fn what_is_described_is_served_and_nothing_else_is() {
 
 #[test]
 fn routes_are_only_added_together_with_their_description() {
-    // `.route(` would serve what is not described; `.routes(routes!(…))` can not.
-    let mut described = 0;
+    // `.route(` would serve what is not described; `route!` cannot.
+    let mut declared = 0;
     let mut folders = vec![PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("src/http")];
     while let Some(folder) = folders.pop() {
         for entry in std::fs::read_dir(folder).unwrap() {
@@ -65,11 +65,12 @@ fn routes_are_only_added_together_with_their_description() {
             } else if path.extension().is_some_and(|ending| ending == "rs") {
                 let source = std::fs::read_to_string(&path).unwrap();
                 assert!(!source.contains(".route(") && !source.contains(".nest"), "{}", path.display());
-                described += source.matches("routes!(").count();
+                let code = source.lines().filter(|line| !line.starts_with("//"));
+                declared += code.map(|line| line.matches("route!(").count()).sum::<usize>();
             }
         }
     }
-    assert_eq!(described, document().paths.paths.len());
+    assert_eq!(declared, operations(&described()).len());
 }
 
 #[test]

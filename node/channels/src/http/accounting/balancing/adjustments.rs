@@ -9,9 +9,8 @@ use mpss_domain::command::{Adjust, DecideAdjustment, ReverseAdjustment};
 use mpss_domain::{AdjustmentId, Outcome, Refusal, Reply, Verb};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
+use crate::http::access::{Route, route};
 use crate::http::accounting::rows;
 use crate::http::accounting::second_person::DecisionAsk;
 use crate::http::accounts::unexpected;
@@ -20,12 +19,14 @@ use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::{Problem, field, text};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new()
-        .routes(routes!(make, list))
-        .routes(routes!(show))
-        .routes(routes!(decide))
-        .routes(routes!(reverse))
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        route!(make, ReconAdjust),
+        route!(list, AccountingRead),
+        route!(show, AccountingRead),
+        route!(decide, ReconApprove),
+        route!(reverse, ReconAdjust),
+    ]
 }
 
 /// Differences that are decided in one way.

@@ -12,10 +12,9 @@ use mpss_domain::{Refusal, State as ProvinceState, Verb};
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::adjustments::{self, AdjustmentMoved};
+use crate::http::access::{Route, route};
 use crate::http::accounting::rows;
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
@@ -23,8 +22,8 @@ use crate::http::api_state::ApiState;
 use crate::intake::csv_file::{self, CsvFile};
 use crate::intake::{EdgeCode, Problem, field};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(send))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(send, ReconAdjust)]
 }
 
 /// Lines of one file at most.

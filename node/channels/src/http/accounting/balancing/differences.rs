@@ -8,17 +8,16 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{DifferenceId, Msisdn, Refusal, State as ProvinceState};
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
+use crate::http::access::{Route, route};
 use crate::http::accounting::{download, rows};
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::{Problem, field};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(list)).routes(routes!(show))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(list, AccountingRead), route!(show, AccountingRead)]
 }
 
 /// Something that two books do not agree on (差错).

@@ -5,16 +5,15 @@ use mpss_core::accounting::differences::{BANDS, ageing};
 use mpss_domain::accounting::balancing::Difference;
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
+use crate::http::access::{Route, route};
 use crate::http::accounting::rows;
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(show, AccountingRead)]
 }
 
 /// The account `suspense`. Amounts are positive in credit: the other side has more than our books.

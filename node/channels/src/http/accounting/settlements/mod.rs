@@ -11,11 +11,10 @@ use mpss_domain::command::{DecideSettlement, Settle};
 use mpss_domain::{Outcome, Refusal, Reply, SettlementId, State as ProvinceState, Verb};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::rows;
 use super::second_person::DecisionAsk;
+use crate::http::access::{Route, route};
 use crate::http::accounts::unexpected;
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
@@ -27,9 +26,14 @@ mod of_sp;
 mod payouts;
 mod statements;
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    let own = OpenApiRouter::new().routes(routes!(make, list)).routes(routes!(show)).routes(routes!(decide));
-    own.merge(statements::routes()).merge(payouts::routes()).merge(of_sp::routes())
+pub(super) fn routes() -> Vec<Route> {
+    let own = vec![
+        route!(make, SettlementMake),
+        route!(list, AccountingRead),
+        route!(show, AccountingRead | SpOwn),
+        route!(decide, SettlementApprove),
+    ];
+    [own, statements::routes(), payouts::routes(), of_sp::routes()].into_iter().flatten().collect()
 }
 
 /// A settlement. For an SP: sales − back − fees + carried in − reserve = payout + carried.

@@ -2,17 +2,15 @@
 
 use axum::extract::State;
 use mpss_domain::accounting::Counterparty;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::{Listing, SettlementPage, statements};
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
-use crate::http::credential::{Credential, proved_by};
+use crate::http::credential::Credential;
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    let all = OpenApiRouter::new().routes(routes!(list)).routes(routes!(show)).routes(routes!(show_day));
-    all.route_layer(proved_by(Credential::Sp))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(list, Credential::Sp), route!(show, Credential::Sp), route!(show_day, Credential::Sp)]
 }
 
 /// List the SP's settlements.

@@ -11,10 +11,9 @@ use mpss_domain::{Outcome, PayoutFileId, Refusal, Reply, SettlementId, State as 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::SettlementBody;
+use crate::http::access::{Route, route};
 use crate::http::accounting::{download, rows};
 use crate::http::accounts::unexpected;
 use crate::http::answer;
@@ -22,8 +21,8 @@ use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::{EdgeCode, Problem, field};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(instruct)).routes(routes!(show)).routes(routes!(record))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(instruct, PayoutRelease), route!(show, PayoutRelease), route!(record, PayoutRelease)]
 }
 
 /// The id of the file that is the body.

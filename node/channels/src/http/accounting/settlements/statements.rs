@@ -5,16 +5,15 @@ use mpss_core::accounting::statements::Statement;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{Refusal, SettlementId, SpId};
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
+use crate::http::access::{Route, route};
 use crate::http::accounting::{download, rows};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::Problem;
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show)).routes(routes!(show_day))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(show, AccountingRead | SpOwn), route!(show_day, AccountingRead | SpOwn)]
 }
 
 /// The statement of settlement `id`; for `reader` only when it is that SP's own.

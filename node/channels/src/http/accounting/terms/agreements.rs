@@ -11,19 +11,23 @@ use mpss_domain::{BusinessDay, Money, Refusal, State as ProvinceState, Verb};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::values::{self, Rate};
 use super::{ApprovalAsk, Terms, layouts};
+use crate::http::access::{Route, route};
 use crate::http::accounting::rows;
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::{Problem, field, text};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(list)).routes(routes!(show, set)).routes(routes!(decide))
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        route!(list, AccountingRead),
+        route!(show, AccountingRead),
+        route!(set, AgreementMake),
+        route!(decide, AgreementApprove),
+    ]
 }
 
 /// 2020-01-01: a first agreement also covers the files of past days.

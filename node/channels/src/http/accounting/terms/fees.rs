@@ -7,18 +7,17 @@ use mpss_domain::{Money, SpId, State as ProvinceState, Verb};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::values::{self, Rate};
 use super::{ApprovalAsk, Terms};
+use crate::http::access::{Route, route};
 use crate::http::accounting::rows;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::{Problem, field};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show, set)).routes(routes!(decide))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(show, AccountingRead | SpOwn), route!(set, AgreementMake), route!(decide, AgreementApprove)]
 }
 
 /// What an SP pays, and with whom it shares.

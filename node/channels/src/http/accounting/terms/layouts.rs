@@ -8,16 +8,15 @@ use mpss_formats::Layout;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::{ApprovalAsk, Terms, values};
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::{EdgeCode, Problem, field};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show, set)).routes(routes!(decide))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(show, AccountingRead), route!(set, AgreementMake), route!(decide, AgreementApprove)]
 }
 
 /// How a counterparty's files are read.

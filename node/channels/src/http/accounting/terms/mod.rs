@@ -11,9 +11,9 @@ use mpss_domain::{ActId, LayoutName, Outcome, ProvinceId, Refusal, SpId, State, 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
 
 use super::{rows, second_person};
+use crate::http::access::Route;
 use crate::http::accounts::unexpected;
 use crate::http::answer;
 use crate::http::api_request::{Answer, ApiRequest};
@@ -27,9 +27,11 @@ mod payout_accounts;
 mod policy;
 mod values;
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    let all = [agreements::routes, fees::routes, policy::routes, layouts::routes, payout_accounts::routes];
-    all.into_iter().fold(OpenApiRouter::new(), |all, module| all.merge(module()))
+pub(super) fn routes() -> Vec<Route> {
+    [agreements::routes(), fees::routes(), policy::routes(), layouts::routes(), payout_accounts::routes()]
+        .into_iter()
+        .flatten()
+        .collect()
 }
 
 /// The terms that a path names.

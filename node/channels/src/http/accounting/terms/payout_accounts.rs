@@ -10,22 +10,24 @@ use mpss_domain::{Refusal, State as ProvinceState, Verb};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::agreements::With;
 use super::{ApprovalAsk, Terms};
+use crate::http::access::{Route, route};
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::json::Secret;
 use crate::intake::{EdgeCode, Problem, field, text};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new()
-        .routes(routes!(show_of_sp, set_of_sp))
-        .routes(routes!(decide_of_sp))
-        .routes(routes!(show, set))
-        .routes(routes!(decide))
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        route!(show_of_sp, AccountingRead | SpOwn),
+        route!(set_of_sp, AgreementMake),
+        route!(decide_of_sp, AgreementApprove),
+        route!(show, AccountingRead),
+        route!(set, AgreementMake),
+        route!(decide, AgreementApprove),
+    ]
 }
 
 /// Another account to be paid into.

@@ -5,17 +5,16 @@ use mpss_domain::accounting::terms::{AccountingPolicy, CustodyAccount};
 use mpss_domain::{BusinessDay, Money, State as ProvinceState, Verb};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::{ApprovalAsk, Terms, values};
+use crate::http::access::{Route, route};
 use crate::http::accounting::rows;
 use crate::http::api_request::{Answer, ApiRequest};
 use crate::http::api_state::ApiState;
 use crate::intake::{Problem, field, text};
 
-pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(show, set)).routes(routes!(decide))
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(show, AccountingRead), route!(set, AgreementMake), route!(decide, AgreementApprove)]
 }
 
 /// Most characters of an account's number in ISO 20022.
