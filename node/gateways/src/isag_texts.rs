@@ -1,6 +1,6 @@
 //! Outbound SMS through the ISAG (Parlay X SMS; product §5.4): `sendSms` with a delivery receipt, and
 //! `getSmsDeliveryStatus` if no receipt arrives. Receipts and inbound SMS arrive at the ISAG endpoint
-//! (`node/channels/src/isag/notified.rs`).
+//! (`node/channels/src/isag/sms_notification.rs`).
 //!
 //! The message name serves as the receipt's correlator. Parlay X rejects a duplicate correlator (`SVC0005`), which
 //! makes it safe to resubmit an SMS whose response was lost. A fault about the message fails that SMS permanently; a

@@ -105,7 +105,7 @@ fn has_thousands(amount: &str) -> bool {
 }
 
 fn decoded(text: &str) -> Option<String> {
-    mpss_channels::http::decoded(&Zeroizing::new(text.replace('+', " ")))
+    mpss_http::percent::decoded(&Zeroizing::new(text.replace('+', " ")))
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use axum::http::header::{
 };
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{Html, IntoResponse, Response};
-use mpss_channels::intake::problem::PROBLEM_JSON;
+use mpss_http::problem::PROBLEM_JSON;
 
 use super::layout::BilingualError;
 

@@ -4,8 +4,7 @@ use std::sync::LazyLock;
 
 use askama::Template;
 use axum::http::StatusCode;
-use mpss_channels::STYLE;
-use mpss_channels::http::ApiProblem;
+use mpss_api::{ApiProblem, STYLE};
 use mpss_domain::Refusal;
 use sha2::{Digest, Sha256};
 
@@ -219,7 +218,7 @@ pub(crate) fn yuan(amount: &str) -> String {
 }
 
 pub(crate) fn china_time(time: &str, chars: usize) -> String {
-    let Ok(time) = mpss_channels::intake::field::time("time", time) else { return time.to_owned() };
+    let Ok(time) = mpss_http::validation::field::time("time", time) else { return time.to_owned() };
     let mut text = time.plus_ms(EIGHT_HOURS_MS).to_string().replace('T', " ");
     text.truncate(chars);
     text

@@ -18,14 +18,14 @@ use axum::http::header::{AUTHORIZATION, CACHE_CONTROL, CONTENT_TYPE};
 use axum::http::{HeaderValue, Method, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use mpss_channels::STYLE;
-use mpss_channels::guard::{Guard, GuardParts};
-use mpss_channels::http::{InProcessClient, Rates, with_browser_headers};
-use mpss_channels::in_flight::InFlight;
-use mpss_channels::pacer::Pacer;
-use mpss_channels::route_metrics::RouteMetrics;
-use mpss_channels::whole_body::BodyBounds;
+use mpss_api::{InProcessClient, STYLE, with_browser_headers};
 use mpss_core::context::Context;
+use mpss_http::guard::{Guard, GuardParts};
+use mpss_http::in_flight::InFlight;
+use mpss_http::pacer::Pacer;
+use mpss_http::rate_limit::Rates;
+use mpss_http::route_metrics::RouteMetrics;
+use mpss_http::whole_body::BodyBounds;
 use tower::ServiceExt;
 
 mod builder;
@@ -104,6 +104,7 @@ fn router_of(site: Site, context: Context, api: InProcessClient) -> Option<(Rout
         body_deadline,
         metrics: RouteMetrics::new(metrics),
         deadline_header: None,
+        deadline_of_path: |_| None,
     }));
     let (random, lock) = (&*context.seams.random, Duration::from_millis(settings.lock_ms));
     let parts = PortalParts {

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use mpss_channels::http::{InProcessClient, Rates};
-use mpss_channels::whole_body::BodyBounds;
+use mpss_api::InProcessClient;
 use mpss_config::PortalSettings;
 use mpss_core::context::Context;
+use mpss_http::rate_limit::Rates;
+use mpss_http::whole_body::BodyBounds;
 
 use crate::lockout::Lockout;
 use crate::session::SessionKeys;

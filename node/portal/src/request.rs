@@ -10,15 +10,15 @@ use axum::http::header::{ACCEPT_LANGUAGE, CONTENT_TYPE, COOKIE, HOST, LOCATION, 
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
 use axum::response::{Html, IntoResponse, Response};
-use mpss_channels::accept::From;
-use mpss_channels::guard::is_change;
-use mpss_channels::http::{ApiProblem, InProcessClient};
-use mpss_channels::intake::EdgeCode;
-use mpss_channels::whole_body::whole_body;
+use mpss_api::{ApiProblem, InProcessClient};
 use mpss_core::caller::{Caller, Proof, Who};
 use mpss_core::staff::rights_in_session;
 use mpss_domain::Msisdn;
 use mpss_domain::staff::Rights;
+use mpss_http::EdgeCode;
+use mpss_http::accept::From;
+use mpss_http::guard::is_change;
+use mpss_http::whole_body::whole_body;
 
 use super::form::Fields;
 use super::lang::Lang;

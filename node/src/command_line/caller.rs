@@ -5,8 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use mpss_channels::TO_LEADER;
-use mpss_channels::http::development;
+use mpss_api::{TO_LEADER, development};
 use mpss_core::amount::parse_yuan;
 pub use mpss_core::amount::yuan;
 use mpss_routing::PeerCall;

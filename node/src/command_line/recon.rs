@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
-use mpss_channels::http::encoded;
 use mpss_core::accounting::inbox::parse_name;
 use mpss_domain::BusinessDay;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::reconciliation::Class;
+use mpss_http::percent::encoded;
 use serde_json::Value;
 
 use super::arguments::ReconArguments;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_channels::http::development::{authorization, default_token};
+use mpss_api::development::{authorization, default_token};
 use mpss_domain::ProvinceId;
 use mpss_routing::http::{NoReply, NodeLink, sockets, sockets_of};
 use mpss_routing::{PeerCall, PeerReply};

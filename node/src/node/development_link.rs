@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_channels::http::development::authorization;
+use mpss_api::development::authorization;
 use mpss_core::staff::built_in::NODE_TOKEN_PREFIX;
 use mpss_domain::ProvinceId;
 use mpss_routing::http::{NoReply, NodeLink};

@@ -3,14 +3,15 @@
 use std::sync::Arc;
 
 use axum::Router;
-use mpss_channels::accept::OverTls;
-use mpss_channels::http::{Door, HttpOptions};
-use mpss_channels::in_flight::InFlight;
-use mpss_channels::{ServeOptions, http, isag, peer, serve};
+use mpss_api::{Door, HttpOptions};
+use mpss_channels::{isag, peer};
 use mpss_core::context::Context;
 use mpss_core::home::Home;
 use mpss_core::isag_sps::KeyedSps;
 use mpss_core::serving::Serving;
+use mpss_http::accept::OverTls;
+use mpss_http::in_flight::InFlight;
+use mpss_http::{ServeOptions, serve};
 use mpss_runtime::TaskHandle;
 use tokio::sync::{oneshot, watch};
 
@@ -39,7 +40,7 @@ impl Services {
             crate::telemetry::metrics_text(&status, &replica.contact())
         });
         let options = HttpOptions::new(&context.settings.door, metrics_text);
-        let inside = http::api(context.clone(), home.clone(), serving.clone(), options);
+        let inside = mpss_api::api(context.clone(), home.clone(), serving.clone(), options);
         let portal = mpss_portal::router(context.clone(), inside.clone()).map(|(portal, _)| portal);
         let clock = Arc::clone(&context.seams.clock);
         let sps = KeyedSps::new(&context.settings, context.replica.clone(), context.pins.clone(), clock);

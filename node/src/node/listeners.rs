@@ -2,7 +2,7 @@
 
 use std::net::{SocketAddr, TcpListener};
 
-use mpss_channels::http::Door;
+use mpss_api::Door;
 use mpss_config::{AuthMode, Settings};
 
 use super::{NodeError, NodeTls};

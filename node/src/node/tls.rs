@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_channels::http::Door;
+use mpss_api::Door;
 use mpss_config::{ClientCertificate, Settings};
 use mpss_core::outside::Certificates;
 use mpss_domain::ProvinceId;

@@ -39,6 +39,7 @@ use mpss_secrets::password::PaymentPassword;
 use parking_lot::Mutex;
 
 mod peers;
+pub mod proposals;
 mod smsc;
 mod sps;
 

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use mpss_channels::http::development::UNLIMITED_CALLERS;
+use mpss_api::development::UNLIMITED_CALLERS;
 use mpss_config::Settings;
 use mpss_domain::ProvinceId;
 use mpss_routing::http::ProvinceUrls;

@@ -7,11 +7,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use mpss_channels::http::development::UNLIMITED_CALLERS;
-use mpss_channels::{ServeOptions, serve_on};
+use mpss_api::development::UNLIMITED_CALLERS;
 use mpss_config::Settings;
 use mpss_core::{context::Context, outside::Outside};
 use mpss_domain::{ProvinceId, State};
+use mpss_http::{ServeOptions, serve_on};
 use mpss_node::node::{Node, Services};
 use mpss_routing::HttpPeers;
 use mpss_routing::http::ProvinceUrls;

@@ -9,7 +9,7 @@ use std::task::{Context, Poll};
 use axum::http::Uri;
 use hyper_util::client::legacy::connect::{Connected, Connection};
 use hyper_util::rt::TokioIo;
-use mpss_channels::{Accept, OtherEnd};
+use mpss_http::{Accept, OtherEnd};
 use mpss_routing::http::CONNECT_DEADLINE;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use turmoil::net::{TcpListener, TcpStream};

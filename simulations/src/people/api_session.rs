@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use mpss_channels::http::development;
+use mpss_api::development;
 use mpss_core::staff::built_in::USERS;
 use mpss_domain::ProvinceId;
 use mpss_routing::http::NoReply;

@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use mpss_channels::http::development;
+use mpss_api::development;
 use mpss_core::amount::parse_yuan;
 pub use mpss_core::amount::yuan;
 use mpss_routing::PeerCall;

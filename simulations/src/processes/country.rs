@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use mpss_channels::http::development::UNLIMITED_CALLERS;
+use mpss_api::development::UNLIMITED_CALLERS;
 use serde_json::Value;
 
 use super::client::{Ask, Client};

@@ -18,11 +18,7 @@ use rules::Limit;
 use source::Package;
 
 /// Crates that exceed a limit, with the value they must not grow beyond. An entry must go once the limit is met.
-const EXCEPTIONS: &[(&str, Limit, usize)] = &[
-    ("mpss-channels", Limit::CycleFiles, 128),
-    ("mpss-channels", Limit::Lines, 28_000),
-    ("mpss-devtools", Limit::CycleFiles, 64),
-];
+const EXCEPTIONS: &[(&str, Limit, usize)] = &[("mpss-devtools", Limit::CycleFiles, 64)];
 
 /// The workspace crates that each crate may depend on, without the `mpss-` prefix. Dev-dependencies are not restricted.
 const MAY_USE: &[(&str, &str)] = &[
@@ -38,13 +34,21 @@ const MAY_USE: &[(&str, &str)] = &[
     ("simulators", "domain runtime secrets gateways formats"),
     ("core", "domain runtime config routing cluster secrets gateways formats"),
     ("test-province", "domain runtime config routing cluster secrets gateways core"),
-    ("channels", "domain runtime config routing cluster secrets gateways formats core"),
-    ("portal", "domain runtime config secrets gateways formats core channels"),
-    ("node", "domain runtime config routing cluster secrets gateways formats core channels portal tls"),
-    ("devtools", "domain runtime config routing cluster secrets gateways simulators core channels tls node"),
+    ("http", "domain runtime config routing secrets formats core"),
+    ("channels", "domain runtime config routing cluster secrets gateways formats core http"),
+    ("api", "domain runtime config routing cluster secrets gateways formats core http channels"),
+    ("portal", "domain runtime config secrets gateways formats core http api"),
+    ("node", "domain runtime config routing cluster secrets gateways formats core http channels api portal tls"),
+    ("devtools", "domain runtime config routing cluster secrets gateways simulators core http channels api tls node"),
     ("mpss", "node devtools"),
-    ("simulations", "domain runtime config routing cluster secrets gateways formats simulators core channels node"),
-    ("tests", "domain runtime config routing cluster secrets gateways formats simulators core channels simulations"),
+    (
+        "simulations",
+        "domain runtime config routing cluster secrets gateways formats simulators core http channels api node",
+    ),
+    (
+        "tests",
+        "domain runtime config routing cluster secrets gateways formats simulators core http channels api simulations",
+    ),
 ];
 
 /// Libraries a crate must never name, and why.
@@ -65,7 +69,9 @@ const MUST_NOT_USE: &[(&str, &[&str], &str)] = &[
         "replication must not know what a prize is",
     ),
     ("mpss-core", &["openraft", "sled", "bincode", "axum"], "logs are the cluster's, sockets are the channels'"),
-    ("mpss-channels", &["openraft", "sled", "bincode", "ractor"], "they bring requests and keep nothing"),
+    ("mpss-http", &["openraft", "sled", "bincode", "ractor"], "request handling stores nothing"),
+    ("mpss-channels", &["openraft", "sled", "bincode", "ractor"], "request handling stores nothing"),
+    ("mpss-api", &["openraft", "sled", "bincode", "ractor"], "request handling stores nothing"),
     ("mpss-node", &["openraft", "sled", "bincode"], "only through the cluster's types"),
     ("mpss-devtools", &["openraft", "sled", "bincode"], "only through the cluster's types"),
     ("mpss-formats", &["tokio", "rand", "tracing"], "the same bytes must give the same lines on every replica"),
@@ -152,7 +158,7 @@ fn a_capability_has_one_name() {
         let paths = entries_below(&root().join(directory));
         paths.iter().map(|path| bare(&path.file_stem().expect("a name").to_string_lossy()).to_owned()).collect()
     };
-    let (channels, scripts) = (names_in("node/channels/src/http"), names_in("domain/tests/scripts"));
+    let (channels, scripts) = (names_in("node/api/src"), names_in("domain/tests/scripts"));
     let mut capabilities = 0;
     for room in std::fs::read_dir(root().join("domain/src")).expect("the rooms") {
         let room = room.expect("a readable entry").path();
@@ -162,7 +168,7 @@ fn a_capability_has_one_name() {
             if !capability.is_dir() || name == "lottery" {
                 continue;
             }
-            assert!(channels.contains(bare(&name)), "{name} has another name in node/channels/src/http");
+            assert!(channels.contains(bare(&name)), "{name} has another name in node/api/src");
             assert!(scripts.contains(bare(&name)), "{name} has another name in domain/tests/scripts");
             capabilities += 1;
         }

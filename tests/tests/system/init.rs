@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Command, Output};
 
-use mpss_channels::http::development::send_over_http;
+use mpss_api::development::send_over_http;
 use mpss_routing::PeerCall;
 use mpss_tests::{binary, ports};
 

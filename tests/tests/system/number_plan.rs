@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use futures::StreamExt;
-use mpss_channels::http::development::send_over_http;
+use mpss_api::development::send_over_http;
 use mpss_routing::PeerCall;
 use mpss_tests::client::{Answer, Ask};
 use mpss_tests::fixture::{plan, with_country};

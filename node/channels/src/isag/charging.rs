@@ -12,6 +12,7 @@ use mpss_domain::cold;
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::{AccountSelector, Channel, Money, Order, OrderId, Outcome, ProductId, Reply, Request, State};
 use mpss_gateways::isag_sps::IsagSp;
+use mpss_http::validation::field::QUANTITY_MAX;
 use sha2::{Digest, Sha256};
 
 use super::IsagParts;
@@ -19,7 +20,6 @@ use super::fault::{Code, Fault, unknown};
 use super::header::RequestHeader;
 use super::operation::{Charge, Operation};
 use super::purchases::Standing;
-use crate::http::QUANTITY_MAX;
 
 /// An SP with what it asks and the header that came with it.
 pub(super) struct Charging<'a> {

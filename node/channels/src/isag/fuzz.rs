@@ -4,8 +4,8 @@ use mpss_gateways::parlay_x::names::{Interface, Names};
 use mpss_gateways::soap::Envelope;
 
 use super::header::RequestHeader;
-use super::notified::Told;
 use super::operation::Operation;
+use super::sms_notification::Told;
 use super::{answered, fault::Fault};
 
 /// Reads bytes as a message to either interface. True when one was understood.

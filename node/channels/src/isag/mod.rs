@@ -31,26 +31,27 @@ use mpss_gateways::isag_sps::IsagSps;
 use mpss_gateways::parlay_x::names::{Family, Interface, Names};
 use mpss_gateways::parlay_x::{NOTIFY_HEADER, REQUEST_HEADER};
 use mpss_gateways::soap::{Envelope, in_envelope};
-
-use super::guard::{Guard, GuardParts};
-use super::http::Rates;
-use super::in_flight::InFlight;
-use super::pacer::Pacer;
-use super::route_metrics::RouteMetrics;
-use super::whole_body::{BodyBounds, whole_body};
-use crate::accept::OverTls;
-use crate::intake::problem::PROBLEM_JSON;
+use mpss_http::accept::OverTls;
+use mpss_http::guard::{Guard, GuardParts};
+use mpss_http::in_flight::InFlight;
+use mpss_http::pacer::Pacer;
+use mpss_http::problem::PROBLEM_JSON;
+use mpss_http::rate_limit::Rates;
+use mpss_http::route_metrics::RouteMetrics;
+use mpss_http::whole_body::{BodyBounds, whole_body};
+use send_sms::{Texting, Texts};
+use sms_notification::Told;
 
 mod charging;
 mod fault;
 pub mod fuzz;
 mod header;
 mod login;
-mod notices;
-mod notified;
+mod notification_wsdl;
 mod operation;
 mod purchases;
-mod texting;
+mod send_sms;
+mod sms_notification;
 mod wsdl;
 
 #[cfg(test)]
@@ -60,10 +61,8 @@ use charging::Charging;
 use fault::{Code, Fault, unknown};
 use header::RequestHeader;
 use login::Login;
-use notified::Told;
 use operation::Operation;
 use purchases::{Purchases, Served};
-use texting::{Texting, Texts};
 use wsdl::{Part, described};
 
 /// Path of the SOAP interfaces.
@@ -114,6 +113,7 @@ fn router_over(
         body_deadline,
         metrics: RouteMetrics::new([(PATH, Method::GET), (PATH, Method::POST)]),
         deadline_header: None,
+        deadline_of_path: |_| None,
     }));
     let text_rates = Rates::new(isag.text_requests_per_second, &*context.seams.random);
     let words = Words::new(context.clone());
@@ -169,8 +169,8 @@ async fn describe(
         (Some(interface), Some((part, family))) => {
             xml(StatusCode::OK, described(part, interface, family, &format!("{services}/{}", interface.name())))
         }
-        (None, Some((Part::Service, _))) if name == notices::INTERFACE => {
-            xml(StatusCode::OK, notices::described(&services))
+        (None, Some((Part::Service, _))) if name == notification_wsdl::INTERFACE => {
+            xml(StatusCode::OK, notification_wsdl::described(&services))
         }
         _ => StatusCode::NOT_FOUND.into_response(),
     }

@@ -5,10 +5,10 @@ use mpss_core::amount::parse_yuan;
 use mpss_domain::{Money, Msisdn};
 use mpss_gateways::parlay_x::names::{Interface, Names};
 use mpss_gateways::soap::Element;
+use mpss_http::validation::field::Shown;
 use serde::Serialize;
 
 use super::fault::{Code, Fault};
-use crate::intake::field::Shown;
 
 /// Characters of a reference code or of the number of a reservation at most.
 const REFERENCE_CHARS_MAX: usize = 64;

@@ -18,7 +18,7 @@ const BACK: &str = "*";
 
 /// State of a call: the entry that the caller has been asked for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Place {
+pub enum Place {
     /// Choice of language.
     Language,
     /// The main menu.
@@ -36,7 +36,7 @@ pub(crate) enum Place {
 
 /// An account operation that needs the payment password.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Switch {
+pub enum Switch {
     /// 冻结.
     Freeze,
     /// 解冻.
@@ -45,15 +45,15 @@ pub(crate) enum Switch {
 
 /// State of a call: place in the menu, language, and tries of the present entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Standing {
-    pub(crate) place: Place,
-    pub(crate) language: Language,
-    pub(crate) tries: u8,
+pub struct Standing {
+    pub place: Place,
+    pub language: Language,
+    pub tries: u8,
 }
 
 /// An operation that the caller has chosen. Passwords and codes in it are never printed.
 #[derive(Clone)]
-pub(crate) enum Deed {
+pub enum Deed {
     /// The accounts and what is in them.
     Balance,
     /// Freeze, or unfreeze.
@@ -75,7 +75,7 @@ impl std::fmt::Debug for Deed {
 
 impl Deed {
     /// Its name for logs, without anything secret.
-    pub(crate) const fn name(&self) -> &'static str {
+    pub const fn name(&self) -> &'static str {
         match self {
             Self::Balance => "balance",
             Self::Switch(Switch::Freeze, _) => "freeze",
@@ -88,7 +88,7 @@ impl Deed {
 
 /// How a call continues.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Then {
+pub enum Then {
     /// The caller enters something.
     Collect(Standing),
     /// A person takes over.
@@ -99,15 +99,15 @@ pub(crate) enum Then {
 
 /// Prompts, and how the call continues.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Next {
-    pub(crate) says: Vec<Part>,
-    pub(crate) language: Language,
-    pub(crate) then: Then,
+pub struct Next {
+    pub says: Vec<Part>,
+    pub language: Language,
+    pub then: Then,
 }
 
 /// Result of the keys pressed.
 #[derive(Debug, Clone)]
-pub(crate) enum Heard {
+pub enum Heard {
     /// An answer at once.
     Next(Next),
     /// Something is to be done first; [`after`] has the answer.
@@ -116,24 +116,24 @@ pub(crate) enum Heard {
 
 /// Functions that the menu offers.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Offer {
+pub struct Offer {
     /// The one language; `None` to ask.
-    pub(crate) language: Option<Language>,
+    pub language: Option<Language>,
     /// Is there somebody to be put through to?
-    pub(crate) operator: bool,
+    pub operator: bool,
     /// Tries of one entry at most.
-    pub(crate) tries_max: u8,
+    pub tries_max: u8,
 }
 
 /// A call comes in.
-pub(crate) fn begin(offer: Offer) -> Next {
+pub fn begin(offer: Offer) -> Next {
     let place = if offer.language.is_some() { Place::Menu } else { Place::Language };
     let language = offer.language.unwrap_or_default();
     ask(vec![Part::Say(Sentence::Welcome)], language, place, offer)
 }
 
 /// The caller has entered `digits`, or nothing in time.
-pub(crate) fn hear(standing: Standing, digits: &str, offer: Offer) -> Heard {
+pub fn hear(standing: Standing, digits: &str, offer: Offer) -> Heard {
     // The key that ends an entry says nothing.
     let digits = digits.strip_suffix('#').unwrap_or(digits);
     if digits.is_empty() {
@@ -168,7 +168,7 @@ pub(crate) fn hear(standing: Standing, digits: &str, offer: Offer) -> Heard {
 }
 
 /// What was to be done is done, and this is to be said; or it was refused.
-pub(crate) fn after(standing: Standing, done: Result<Vec<Part>, Refusal>, offer: Offer) -> Next {
+pub fn after(standing: Standing, done: Result<Vec<Part>, Refusal>, offer: Offer) -> Next {
     match done {
         Ok(says) => ask(says, standing.language, Place::Menu, offer),
         Err(refusal @ (Refusal::WrongPassword | Refusal::WrongCode)) => again(standing, Part::Refused(refusal), offer),
@@ -179,7 +179,7 @@ pub(crate) fn after(standing: Standing, done: Result<Vec<Part>, Refusal>, offer:
 }
 
 /// The caller belongs somewhere else: `home` says where, when it is one of ours.
-pub(crate) fn elsewhere(language: Language, home: Option<String>) -> Next {
+pub fn elsewhere(language: Language, home: Option<String>) -> Next {
     let says = match home {
         Some(province) => {
             vec![Part::Say(Sentence::HomeElsewhere), Part::Digits(province), Part::Say(Sentence::CallHome)]
@@ -190,7 +190,7 @@ pub(crate) fn elsewhere(language: Language, home: Option<String>) -> Next {
 }
 
 /// A call that goes on for too long ends, with what this step has come to.
-pub(crate) fn cut_off(next: Next) -> Next {
+pub fn cut_off(next: Next) -> Next {
     let Then::Collect(standing) = next.then else { return next };
     // What is asked for is not said: it can not be entered any more.
     let asked = questions(standing.place, true);
@@ -200,7 +200,7 @@ pub(crate) fn cut_off(next: Next) -> Next {
 }
 
 /// The caller has ended the call.
-pub(crate) fn ended(language: Language) -> Next {
+pub fn ended(language: Language) -> Next {
     Next { says: Vec::new(), language, then: Then::HangUp }
 }
 
@@ -241,7 +241,7 @@ fn questions(place: Place, operator: bool) -> Vec<Part> {
 
 impl Place {
     /// Digits that are collected at most.
-    pub(crate) const fn digits_max(self) -> u8 {
+    pub const fn digits_max(self) -> u8 {
         match self {
             Self::Language | Self::Menu | Self::Decision => 1,
             Self::Password(_) | Self::Code { .. } => 6,
@@ -249,7 +249,7 @@ impl Place {
     }
 
     /// Must what is entered be kept out of logs and recordings?
-    pub(crate) const fn is_secret(self) -> bool {
+    pub const fn is_secret(self) -> bool {
         matches!(self, Self::Password(_) | Self::Code { .. })
     }
 }

@@ -25,10 +25,10 @@ use mpss_domain::{
 };
 use sha2::{Digest, Sha256};
 
-pub(crate) mod menu;
-pub(crate) mod prompts;
-pub(crate) mod token;
-pub(crate) mod voicexml;
+pub mod menu;
+pub mod prompts;
+pub mod token;
+pub mod voicexml;
 
 #[cfg(test)]
 mod tests;
@@ -41,7 +41,7 @@ use token::StepOf;
 const USUAL: [AccountKind; 3] = [AccountKind::StoredValue, AccountKind::Communication, AccountKind::Bank];
 
 /// The IVR (interactive voice response) engine. Cheap to share.
-pub(crate) struct Calls {
+pub struct Calls {
     context: Context,
     home: Home,
     words: Words,
@@ -49,11 +49,11 @@ pub(crate) struct Calls {
 
 /// Result of one step of a call.
 #[derive(Debug, Clone)]
-pub(crate) struct Stepped {
+pub struct Stepped {
     /// Prompts, and how the call continues.
-    pub(crate) next: Next,
+    pub next: Next,
     /// The log's reply, when something was done.
-    pub(crate) reply: Option<Reply>,
+    pub reply: Option<Reply>,
 }
 
 impl From<Next> for Stepped {
@@ -63,7 +63,7 @@ impl From<Next> for Stepped {
 }
 
 impl Calls {
-    pub(crate) fn new(context: Context) -> Self {
+    pub fn new(context: Context) -> Self {
         Self { home: Home::new(context.clone()), words: Words::new(context.clone()), context }
     }
 
@@ -71,7 +71,7 @@ impl Calls {
     ///
     /// # Errors
     /// [`RequestError::Busy`], [`RequestError::Unavailable`], [`RequestError::Unknown`]: the same step is to come again.
-    pub(crate) async fn step(
+    pub async fn step(
         &self,
         of: &StepOf<'_>,
         standing: Option<Standing>,

@@ -8,15 +8,15 @@ macro_rules! sentences {
     ($($(#[$doc:meta])* $name:ident = $id:literal $zh:literal $en:literal;)*) => {
         /// A sentence of the menu.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-        pub(crate) enum Sentence { $($(#[$doc])* $name,)* }
+        pub enum Sentence { $($(#[$doc])* $name,)* }
 
         impl Sentence {
             /// Every one.
             #[cfg(test)]
-            pub(crate) const ALL: &'static [Self] = &[$(Self::$name,)*];
+            pub const ALL: &'static [Self] = &[$(Self::$name,)*];
 
             /// Stable id, by which a recording is found.
-            pub(crate) const fn id(self) -> &'static str {
+            pub const fn id(self) -> &'static str {
                 match self { $(Self::$name => $id,)* }
             }
 
@@ -73,7 +73,7 @@ sentences! {
 
 /// One part of what is said.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Part {
+pub enum Part {
     /// A sentence.
     Say(Sentence),
     /// The reason for a refusal.
@@ -88,7 +88,7 @@ pub(crate) enum Part {
 
 impl Part {
     /// Id of the recording; for parts that are not recorded, their type.
-    pub(crate) fn id(&self) -> String {
+    pub fn id(&self) -> String {
         match self {
             Self::Say(sentence) => sentence.id().to_owned(),
             Self::Refused(refusal) => format!("refusal.{}", refusal.code()),
@@ -99,7 +99,7 @@ impl Part {
     }
 
     /// `prompt`, `amount`, `digits` or `name`.
-    pub(crate) const fn kind(&self) -> &'static str {
+    pub const fn kind(&self) -> &'static str {
         match self {
             Self::Say(_) | Self::Refused(_) => "prompt",
             Self::Amount(_) => "amount",
@@ -109,7 +109,7 @@ impl Part {
     }
 
     /// What is to be said, for a machine that says amounts and digits in its own way.
-    pub(crate) fn value(&self) -> Option<String> {
+    pub fn value(&self) -> Option<String> {
         match self {
             Self::Say(_) | Self::Refused(_) => None,
             Self::Amount(amount) => Some(amount.to_string()),
@@ -118,7 +118,7 @@ impl Part {
     }
 
     /// The words.
-    pub(crate) fn text(&self, language: Language) -> String {
+    pub fn text(&self, language: Language) -> String {
         match (self, language) {
             (Self::Say(sentence), Language::Chinese) => sentence.zh().to_owned(),
             (Self::Say(sentence), Language::English) => sentence.en().to_owned(),
@@ -132,7 +132,7 @@ impl Part {
 }
 
 /// The language as RFC 5646 has it.
-pub(crate) const fn tag(language: Language) -> &'static str {
+pub const fn tag(language: Language) -> &'static str {
     match language {
         Language::Chinese => "zh-CN",
         Language::English => "en-US",

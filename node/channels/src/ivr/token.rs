@@ -21,24 +21,24 @@ const BARE: usize = 4;
 
 /// A step of a call, as a state is bound to it.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct StepOf<'a> {
+pub struct StepOf<'a> {
     /// The gateway that handles the call.
-    pub(crate) gateway: &'a str,
+    pub gateway: &'a str,
     /// The gateway's name for the call.
-    pub(crate) call: &'a str,
+    pub call: &'a str,
     /// The caller's number.
-    pub(crate) caller: Msisdn,
+    pub caller: Msisdn,
     /// The number that was dialled; may be empty.
-    pub(crate) called: &'a str,
+    pub called: &'a str,
     /// Start of the call, in ms since 1970.
-    pub(crate) started_at: u64,
+    pub started_at: u64,
     /// Its number, from 1 on.
-    pub(crate) step: u32,
+    pub step: u32,
 }
 
 impl StepOf<'_> {
     /// Everything that names the step, each part with its length in front.
-    pub(crate) fn write(&self, mut to: impl FnMut(&[u8])) {
+    pub fn write(&self, mut to: impl FnMut(&[u8])) {
         for part in [self.gateway, self.call, self.called] {
             to(&(part.len() as u64).to_be_bytes());
             to(part.as_bytes());
@@ -50,7 +50,7 @@ impl StepOf<'_> {
 }
 
 /// The state for a step.
-pub(crate) fn seal(key: &[u8], of: &StepOf<'_>, standing: Standing) -> String {
+pub fn seal(key: &[u8], of: &StepOf<'_>, standing: Standing) -> String {
     let bare = [VERSION, place_number(standing.place), language_number(standing.language), standing.tries];
     let mut sealed = bare.to_vec();
     sealed.extend(proof(key, of, &bare).iter());
@@ -58,7 +58,7 @@ pub(crate) fn seal(key: &[u8], of: &StepOf<'_>, standing: Standing) -> String {
 }
 
 /// Opens a signed call state; `None` when it was not issued for this step.
-pub(crate) fn open(key: &[u8], of: &StepOf<'_>, sealed: &str) -> Option<Standing> {
+pub fn open(key: &[u8], of: &StepOf<'_>, sealed: &str) -> Option<Standing> {
     let bytes = hex::decode(sealed).ok()?;
     let (bare, given) = bytes.split_at_checked(BARE)?;
     if !is_same(&proof(key, of, bare), given) {

@@ -11,7 +11,7 @@ use super::prompts::{Part, tag};
 use super::token::StepOf;
 
 /// The media type.
-pub(crate) const MEDIA_TYPE: &str = "application/voicexml+xml";
+pub const MEDIA_TYPE: &str = "application/voicexml+xml";
 
 const NAMESPACE: &str = "http://www.w3.org/2001/vxml";
 
@@ -19,23 +19,23 @@ const NAMESPACE: &str = "http://www.w3.org/2001/vxml";
 const FIELDS: &str = "caller called started_at step state digits";
 
 /// Data of a VoiceXML document beside its prompts.
-pub(crate) struct Sheet<'a> {
+pub struct Sheet<'a> {
     /// The step it answers.
-    pub(crate) of: &'a StepOf<'a>,
+    pub of: &'a StepOf<'a>,
     /// The time the call began, as the gateway wrote it.
-    pub(crate) started_at: &'a str,
+    pub started_at: &'a str,
     /// Path that the next step is posted to.
-    pub(crate) path: &'a str,
+    pub path: &'a str,
     /// The state for the next step.
-    pub(crate) state: Option<&'a str>,
+    pub state: Option<&'a str>,
     /// Timeout for keys to be pressed, in ms.
-    pub(crate) timeout_ms: u64,
+    pub timeout_ms: u64,
     /// The operator's number.
-    pub(crate) operator: &'a str,
+    pub operator: &'a str,
 }
 
 /// The document.
-pub(crate) fn write(next: &Next, sheet: &Sheet<'_>) -> String {
+pub fn write(next: &Next, sheet: &Sheet<'_>) -> String {
     let root = [("version", "2.1"), ("xmlns", NAMESPACE), ("xml:lang", tag(next.language))];
     Written::document(|xml| {
         xml.element("vxml", &root, |xml| match (next.then, sheet.state) {

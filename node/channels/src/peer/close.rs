@@ -5,9 +5,10 @@ use mpss_core::accounting::close::netting::Reported;
 use mpss_core::accounting::close::{ASKING_HEADER, certify, digests};
 use mpss_core::request_error::RequestError;
 use mpss_domain::{BusinessDay, ProvinceId};
+use mpss_http::validation::field;
+use mpss_http::{EdgeCode, Problem};
 
 use super::{Answer, Message, PeerDoor, json_answer};
-use crate::intake::{EdgeCode, Problem, field};
 
 pub(super) const CLEARING: &str = "/peer/v1/clearing/{day}";
 pub(super) const BUCKETS: &str = "/peer/v1/clearing/{day}/buckets/{n}";

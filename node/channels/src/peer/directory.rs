@@ -9,11 +9,11 @@ use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::directory::{Announcement, DirectoryChange};
 use mpss_domain::{ProvinceId, Verb};
+use mpss_http::{EdgeCode, Problem};
 use mpss_runtime::NodeName;
 use serde::{Deserialize, Serialize};
 
 use super::{Answer, Message, PeerDoor};
-use crate::intake::{EdgeCode, Problem};
 
 /// The route of announcements, at the national platform.
 pub const PATH: &str = "/peer/v1/directory";

@@ -4,12 +4,12 @@ use axum::Router;
 use axum::extract::{Request, State};
 use axum::http::HeaderValue;
 use axum::routing::post;
+use mpss_http::{EdgeCode, Problem};
 use mpss_routing::wire::{FORWARDED_HEADER, FORWARDED_PATH, FORWARDED_REQUEST_HEADER};
 use mpss_runtime::NodeName;
 use tower::ServiceExt;
 
 use super::Answer;
-use crate::intake::{EdgeCode, Problem};
 
 /// The route, which hands each request to `api`.
 pub fn router(api: Router) -> Router {

@@ -50,6 +50,14 @@ use mpss_domain::{
     AccountSelector, AwardId, Money, OrderId, Outcome, PasswordVerdict, PaymentId, PaymentStatus, ProvinceId, RefundId,
     Reply, ReversalId, Scope, TransferId,
 };
+use mpss_http::guard::{Guard, GuardParts};
+use mpss_http::in_flight::InFlight;
+use mpss_http::pacer::Pacer;
+use mpss_http::rate_limit::Rates;
+use mpss_http::route_metrics::RouteMetrics;
+use mpss_http::validation::{field, json, text};
+use mpss_http::whole_body::{BodyBounds, whole_body};
+use mpss_http::{EdgeCode, Problem};
 use mpss_routing::notes;
 use mpss_routing::wire::{
     self, AwardMessage, CaptureMessage, CodeMessage, CodeOwnerMessage, MESSAGE_BYTES_MAX, PaymentFate, PaymentMessage,
@@ -63,13 +71,6 @@ use mpss_secrets::sp_digest::as_named_by;
 use serde::Deserialize;
 
 use self::days::{About, Dated};
-use crate::guard::{Guard, GuardParts};
-use crate::http::Rates;
-use crate::in_flight::InFlight;
-use crate::intake::{EdgeCode, Problem, field, json, text};
-use crate::pacer::Pacer;
-use crate::route_metrics::RouteMetrics;
-use crate::whole_body::{BodyBounds, whole_body};
 
 mod close;
 mod days;
@@ -133,6 +134,7 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         body_deadline,
         metrics: RouteMetrics::new(routes),
         deadline_header: Some(HeaderName::from_static(wire::DEADLINE_HEADER)),
+        deadline_of_path: |_| None,
     }));
     let rates = Arc::new(Rates::new(door.province_requests_per_second, &*context.seams.random));
     let router = Router::new()

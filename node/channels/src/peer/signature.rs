@@ -7,12 +7,12 @@ use mpss_domain::ProvinceId;
 use mpss_domain::audit::signatures::DebitEvidence;
 use mpss_domain::audit::{PeerSignature, SignedDebit};
 use mpss_domain::orders::pay_request::PayRequest;
+use mpss_http::{EdgeCode, Problem};
 use mpss_routing::wire::PaymentMessage;
 use mpss_secrets::message_signature::between_provinces::{CERTIFICATES, Covered};
 use mpss_secrets::message_signature::{SIGNATURE, SIGNATURE_INPUT};
 
 use super::Message;
-use crate::intake::{EdgeCode, Problem};
 
 /// The difference between two clocks that certificates tolerate, in seconds.
 const CLOCKS_APART_S: u64 = 2 * 86_400;

@@ -9,10 +9,10 @@ use mpss_core::request_error::{RequestError, accepted};
 use mpss_core::staff::checkpoints::{WitnessAnswer, WitnessMessage};
 use mpss_domain::command::WitnessTree;
 use mpss_domain::{Outcome, Refusal, Verb};
+use mpss_http::{EdgeCode, Problem};
 use mpss_secrets::checkpoint::{AuditKey, Head};
 
 use super::{Answer, Message, PeerDoor};
-use crate::intake::{EdgeCode, Problem};
 
 pub(super) async fn cosign(State(PeerDoor { context, .. }): State<PeerDoor>, message: Message) -> Answer {
     let ask: WitnessMessage = message.read()?;

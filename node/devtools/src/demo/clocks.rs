@@ -85,6 +85,6 @@ pub(crate) fn ahead_ms(at: LogTime, clock: &dyn Clock) -> i64 {
 pub(crate) fn moment(text: &str) -> Result<LogTime, String> {
     /// 2020-01-01 and 2080-01-01: ids hold their time, and no test needs more.
     const SPAN_MS: std::ops::Range<u64> = 1_577_836_800_000..3_471_292_800_000;
-    let at = mpss_channels::intake::field::time("at", text).ok().filter(|at| SPAN_MS.contains(&at.0));
+    let at = mpss_http::validation::field::time("at", text).ok().filter(|at| SPAN_MS.contains(&at.0));
     at.ok_or_else(|| "a time of the years 2020 to 2079 as in RFC 3339, such as 2026-11-23T09:00:00+08:00".to_owned())
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 
-use mpss_channels::http::development::UNLIMITED_CALLERS;
+use mpss_api::development::UNLIMITED_CALLERS;
 use mpss_domain::ProvinceId;
 pub(crate) use mpss_node::command_line::secret_files::{pepper, write_private};
 use mpss_runtime::Random;

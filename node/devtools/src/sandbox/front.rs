@@ -9,7 +9,7 @@ use axum::extract::{Request, State};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use mpss_channels::intake::{EdgeCode, Problem};
+use mpss_http::{EdgeCode, Problem};
 use mpss_secrets::message_signature::SIGNATURE_INPUT;
 use sha2::{Digest, Sha256};
 

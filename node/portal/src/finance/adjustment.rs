@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use mpss_channels::http::ApiProblem;
+use mpss_api::ApiProblem;
 use mpss_domain::accounting::balancing::{Adjustment, AdjustmentStatus};
 use mpss_domain::staff::Act;
 use serde::Deserialize;

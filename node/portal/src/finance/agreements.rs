@@ -1,7 +1,7 @@
 //! Read-only pages for agreements, fee plans, payout accounts and the accounting policy (`docs/ACCOUNTING.md` §4.1,
 //! §5.1). Changes are submitted through the API.
 
-use mpss_channels::http::ActChange;
+use mpss_api::ActChange;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::balancing::Way;
 use mpss_domain::accounting::fees::{FeePlan, FeeRule, RefundFee};
@@ -188,7 +188,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Act::AccountingRead).await?;
     let (state, today) = (&console.state, console.today());
     let with = console.lookup(|state, with: Counterparty| state.check_counterparty(&with).is_ok().then_some(with))?;
-    let here = format!("{AGREEMENTS}/{}", mpss_channels::http::encoded(request.id()));
+    let here = format!("{AGREEMENTS}/{}", mpss_http::percent::encoded(request.id()));
     let mut page = console.page(&format!("{} · {}", console.t("协议", "Agreements"), console.party(&with)), &here);
     if let Some(account) = account(&console, &with, state.payout_account_version(&with)) {
         page.facts(vec![(console.t("收款账户", "Payout account"), Cell::text(account))]);

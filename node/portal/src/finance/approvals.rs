@@ -1,7 +1,7 @@
 //! Finance approval queue (maker-checker): adjustments, settlements and agreement changes, approved singly or in bulk.
 
 use axum::response::Response;
-use mpss_channels::http::{ActChange, ApiProblem};
+use mpss_api::{ActChange, ApiProblem};
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::balancing::{Adjustment, AdjustmentStatus};
 use mpss_domain::accounting::settlement::{Settlement, SettlementStatus};

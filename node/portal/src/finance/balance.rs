@@ -1,12 +1,13 @@
 //! Balance page of one counterparty, shared by finance and the merchant, and creation of its settlement
 //! (`docs/ACCOUNTING.md` §5.5).
 
-use mpss_channels::http::{ApiProblem, encoded};
+use mpss_api::ApiProblem;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::lines::Party;
 use mpss_domain::accounting::settlement::{Settlement, SettlementStatus};
 use mpss_domain::staff::Act;
 use mpss_domain::{BusinessDay, Money};
+use mpss_http::percent::encoded;
 use serde::Deserialize;
 use serde_json::json;
 

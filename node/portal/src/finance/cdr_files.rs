@@ -1,7 +1,7 @@
 //! CDR file list with billing receipts and rejected records (`docs/ACCOUNTING.md` §1.5, §1.6).
 
 use axum::response::Response;
-use mpss_channels::http::ApiProblem;
+use mpss_api::ApiProblem;
 use mpss_domain::accounting::cdrs::CdrFileRow;
 use mpss_domain::staff::Act;
 

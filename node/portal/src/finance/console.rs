@@ -5,10 +5,11 @@ use std::str::FromStr;
 use axum::http::HeaderValue;
 use axum::http::header::{CACHE_CONTROL, CONTENT_DISPOSITION};
 use axum::response::Response;
-use mpss_channels::http::{ApiProblem, encoded};
+use mpss_api::ApiProblem;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::staff::Act;
 use mpss_domain::{BusinessDay, LogTime, Refusal, SpId, State};
+use mpss_http::percent::encoded;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
@@ -148,7 +149,7 @@ impl<'a> Console<'a> {
 
 /// Converts a refusal into the API's problem document.
 pub(super) fn refusal_problem(refusal: Refusal) -> ApiProblem {
-    mpss_channels::intake::Problem::refused(refusal).into()
+    mpss_http::Problem::refused(refusal).into()
 }
 
 /// Returns the ids selected in the submitted form. Fails if there are none.

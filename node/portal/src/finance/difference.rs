@@ -1,7 +1,7 @@
 //! Difference page: both records side by side, and the possible resolutions (`docs/ACCOUNTING.md` §3.5).
 
 use axum::response::Response;
-use mpss_channels::http::ApiProblem;
+use mpss_api::ApiProblem;
 use mpss_domain::accounting::balancing::{Difference, DifferenceStatus, Side, Way};
 use mpss_domain::accounting::lines::LineKind;
 use mpss_domain::accounting::reconciliation::Class;

@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 
 use axum::response::Response;
-use mpss_channels::http::{ApiProblem, encoded};
+use mpss_api::ApiProblem;
 use mpss_core::accounting::differences::{Filter, ways_of};
 use mpss_domain::Money;
 use mpss_domain::accounting::balancing::{Difference, DifferenceStatus, Side, Way};
 use mpss_domain::accounting::reconciliation::Class;
 use mpss_domain::staff::Act;
+use mpss_http::percent::encoded;
 use serde::Deserialize;
 use serde_json::json;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use mpss_channels::http::ApiProblem;
+use mpss_api::ApiProblem;
 use mpss_core::accounting::alarms;
 use mpss_domain::BusinessDay;
 use mpss_domain::accounting::balancing::DifferenceStatus;

@@ -6,12 +6,12 @@ use axum::body::Body;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::IntoResponse;
 use data_encoding::HEXLOWER;
-use mpss_channels::http::ApiProblem;
-use mpss_channels::intake::EdgeCode;
+use mpss_api::ApiProblem;
 use mpss_domain::Money;
 use mpss_domain::accounting::reconciliation::{Class, Run, RunStatus};
 use mpss_domain::audit::notes::Note;
 use mpss_domain::staff::Act;
+use mpss_http::EdgeCode;
 use serde::Deserialize;
 
 use super::console::Console;
@@ -85,7 +85,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         (
             console.t("协议", "Agreement"),
             Cell::maybe(version)
-                .link(format!("{AGREEMENTS}/{}", mpss_channels::http::encoded(&run.counterparty.to_string()))),
+                .link(format!("{AGREEMENTS}/{}", mpss_http::percent::encoded(&run.counterparty.to_string()))),
         ),
     ]);
 

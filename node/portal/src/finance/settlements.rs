@@ -1,7 +1,7 @@
 //! Settlement overview: next payments, debts and reserves by counterparty; payouts; recent settlements.
 
 use axum::response::Response;
-use mpss_channels::http::ApiProblem;
+use mpss_api::ApiProblem;
 use mpss_domain::Money;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::settlement::SettlementStatus;

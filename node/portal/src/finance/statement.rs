@@ -1,7 +1,7 @@
 //! Settlement statement (结算单) with totals and transactions, shared by finance and the merchant (`docs/ACCOUNTING.md`
 //! §5.5).
 
-use mpss_channels::http::ApiProblem;
+use mpss_api::ApiProblem;
 use mpss_core::accounting::statements::{Statement, StatementRow};
 use mpss_domain::Money;
 use mpss_domain::OrderId;

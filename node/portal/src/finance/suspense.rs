@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use mpss_channels::http::encoded;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::balancing::AGE_BANDS;
 use mpss_domain::staff::Act;
 use mpss_domain::{BusinessDay, Money};
+use mpss_http::percent::encoded;
 
 use super::console::Console;
 use crate::builder::{Cell, Chart, Table};

@@ -1,9 +1,9 @@
 //! Upload form for reconciliation files, and streaming of an uploaded file to the API.
 
-use mpss_channels::http::ApiProblem;
-use mpss_channels::intake::EdgeCode;
+use mpss_api::ApiProblem;
 use mpss_domain::accounting::Counterparty;
 use mpss_formats::Layout;
+use mpss_http::EdgeCode;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 

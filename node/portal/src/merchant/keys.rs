@@ -1,6 +1,6 @@
 //! A merchant's request-signing keys. The form accepts public keys only.
 
-use mpss_channels::http::ApiProblem;
+use mpss_api::ApiProblem;
 use serde_json::json;
 
 use crate::builder::{Cell, Field, Form, PageBuilder, Table};

@@ -3,14 +3,15 @@
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
-use mpss_channels::http::{ApiProblem, encoded};
-use mpss_channels::intake::field;
+use mpss_api::ApiProblem;
 use mpss_core::amount::Yuan;
 use mpss_core::request_error::RequestError;
 use mpss_core::sp_orders::SpOrders;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{LogTime, OrderId, SpId, State};
 use mpss_formats::csv;
+use mpss_http::percent::encoded;
+use mpss_http::validation::field;
 use serde_json::json;
 
 use crate::builder::{Cell, Field, Form, PageBuilder, Table};

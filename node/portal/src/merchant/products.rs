@@ -1,7 +1,7 @@
 //! A merchant's products: list, create, edit and withdraw.
 
 use axum::response::Response;
-use mpss_channels::http::ApiProblem;
+use mpss_api::ApiProblem;
 use mpss_domain::{SpId, State};
 use serde_json::{Value, json};
 

@@ -1,7 +1,7 @@
 //! A merchant's settlement page: next payout, statements, fees and reconciliation (`docs/ACCOUNTING.md` §5.5).
 
 use axum::response::Response;
-use mpss_channels::http::ApiProblem;
+use mpss_api::ApiProblem;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::reconciliation::RunStatus;
 use mpss_domain::accounting::settlement::Settlement;

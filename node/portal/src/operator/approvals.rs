@@ -1,6 +1,6 @@
 //! Queue of pending approval requests (maker-checker).
 
-use mpss_channels::http::{ActBody, ApiProblem};
+use mpss_api::{ActBody, ApiProblem};
 use mpss_domain::staff::Act;
 use serde_json::json;
 

@@ -2,7 +2,7 @@
 
 use axum::Extension;
 use axum::response::Response;
-use mpss_channels::http::ApiProblem;
+use mpss_api::ApiProblem;
 use mpss_core::request_error::RequestError;
 use mpss_core::staff::built_in::{self, USERS};
 use mpss_domain::staff::Name;

@@ -4,9 +4,9 @@
 use axum::http::HeaderMap;
 use axum::http::header::HOST;
 use axum::response::Response;
-use mpss_channels::http::ApiProblem;
-use mpss_channels::intake::EdgeCode;
+use mpss_api::ApiProblem;
 use mpss_gateways::oidc::{Attempt, OidcError, Provider};
+use mpss_http::EdgeCode;
 
 use super::sign_in::{enter, render};
 use crate::request::{PageRequest, PageResult};

@@ -1,6 +1,6 @@
 //! Review of merchant applications and their documents.
 
-use mpss_channels::http::ApiProblem;
+use mpss_api::ApiProblem;
 
 use super::submit;
 use crate::builder::{Cell, Field, Form, PageBuilder, Table};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mpss_channels::http::ApiProblem;
+use mpss_api::ApiProblem;
 use mpss_domain::State;
 use mpss_domain::products::ProductStatus;
 

@@ -2,7 +2,7 @@
 //! submitter.
 
 use axum::routing::{get, post};
-use mpss_channels::http::ApiProblem;
+use mpss_api::ApiProblem;
 use serde_json::json;
 
 use crate::request::PageRequest;

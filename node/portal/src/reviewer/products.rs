@@ -1,6 +1,6 @@
 //! Product review lists, by status.
 
-use mpss_channels::http::ApiProblem;
+use mpss_api::ApiProblem;
 use mpss_domain::State;
 
 use super::submit;

@@ -1,7 +1,7 @@
 //! Account pages: balances, limits, freezing, unfreezing and closing, each with the payment password.
 
 use askama::Template;
-use mpss_channels::http::ApiProblem;
+use mpss_api::ApiProblem;
 use mpss_domain::Msisdn;
 use serde_json::{Value, json};
 

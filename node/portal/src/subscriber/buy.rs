@@ -1,8 +1,9 @@
 //! Checkout: places an order through the API, at most once per form.
 
 use axum::response::Response;
-use mpss_channels::http::ApiProblem;
-use mpss_channels::intake::{EdgeCode, Problem, field};
+use mpss_api::ApiProblem;
+use mpss_http::validation::field;
+use mpss_http::{EdgeCode, Problem};
 use serde_json::{Map, Value, json};
 
 use super::product::{CheckoutInput, render};

@@ -2,7 +2,7 @@
 //! subscribers open further accounts here.
 
 use askama::Template;
-use mpss_channels::http::ApiProblem;
+use mpss_api::ApiProblem;
 use mpss_domain::Msisdn;
 use serde_json::json;
 

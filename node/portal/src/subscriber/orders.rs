@@ -6,8 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use askama::Template;
 use axum::http::StatusCode;
 use futures::future::join_all;
-use mpss_channels::http::{ApiProblem, encoded};
+use mpss_api::ApiProblem;
 use mpss_domain::Msisdn;
+use mpss_http::percent::encoded;
 
 use crate::layout::Layout;
 use crate::request::{PageRequest, PageResult};

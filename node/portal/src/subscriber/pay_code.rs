@@ -1,7 +1,7 @@
 //! One-time payment codes (付费码) for vending machines and gates, shown as a QR code and as digits.
 
 use askama::Template;
-use mpss_channels::http::ApiProblem;
+use mpss_api::ApiProblem;
 use serde_json::json;
 
 use crate::layout::Layout;

@@ -3,7 +3,7 @@
 use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
-use mpss_channels::http::ApiProblem;
+use mpss_api::ApiProblem;
 
 use crate::layout::{FormError, Layout, status_of};
 use crate::request::PageRequest;

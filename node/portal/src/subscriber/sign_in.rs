@@ -3,8 +3,8 @@
 use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
-use mpss_channels::http::ApiProblem;
-use mpss_channels::intake::EdgeCode;
+use mpss_api::ApiProblem;
+use mpss_http::EdgeCode;
 
 use crate::layout::{FormError, Layout};
 use crate::request::PageRequest;

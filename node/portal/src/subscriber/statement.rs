@@ -1,7 +1,8 @@
 //! Account statement, with date filter and pagination.
 
 use askama::Template;
-use mpss_channels::http::{ApiProblem, encoded};
+use mpss_api::ApiProblem;
+use mpss_http::percent::encoded;
 
 use crate::layout::Layout;
 use crate::request::{PageRequest, PageResult};
@@ -70,7 +71,7 @@ async fn with_titles(request: &PageRequest, entries: Vec<Entry>) -> Vec<Line> {
 async fn lines(request: &PageRequest, account: &str) -> Result<Statement, ApiProblem> {
     let day = |name: &'static str| {
         let text = request.query.non_empty(name)?;
-        Some(mpss_channels::intake::field::time(name, &format!("{text}T00:00:00+08:00")))
+        Some(mpss_http::validation::field::time(name, &format!("{text}T00:00:00+08:00")))
     };
     let from = day("from").transpose()?.map(|time| time.to_string());
     // The end date is inclusive.

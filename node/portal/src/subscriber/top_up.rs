@@ -2,7 +2,7 @@
 
 use askama::Template;
 use axum::http::StatusCode;
-use mpss_channels::http::ApiProblem;
+use mpss_api::ApiProblem;
 use serde_json::json;
 
 use super::result::ResultPage;

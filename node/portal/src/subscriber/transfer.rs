@@ -3,9 +3,9 @@
 use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
-use mpss_channels::http::ApiProblem;
-use mpss_channels::intake::field;
+use mpss_api::ApiProblem;
 use mpss_core::amount::parse_amount;
+use mpss_http::validation::field;
 use serde_json::json;
 
 use super::result::ResultPage;

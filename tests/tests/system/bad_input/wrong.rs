@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use mpss_channels::http::development::default_token;
+use mpss_api::development::default_token;
 use mpss_routing::PeerCall;
 use mpss_tests::seeded::Seeded;
 use serde_json::{Value, json};

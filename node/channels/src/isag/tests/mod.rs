@@ -18,7 +18,9 @@ use mpss_gateways::isag_sps::{IsagSp, IsagSps};
 use mpss_gateways::parlay_x::names::{Family, Interface, Names, Version};
 use mpss_gateways::parlay_x::sp_password;
 use mpss_gateways::soap::{ENVELOPE, Element, Envelope};
+use mpss_http::in_flight::InFlight;
 use mpss_runtime::BoxFuture;
+use mpss_test_province::proposals::proposals;
 use mpss_test_province::{RIGHT, Trial, guangdong, local, purchase};
 use parking_lot::Mutex;
 use tower::ServiceExt;
@@ -26,17 +28,15 @@ use zeroize::Zeroizing;
 
 use super::purchases::{Purchases, Standing};
 use super::{router, router_over};
-use crate::in_flight::InFlight;
-use crate::proposals::proposals;
 
 mod charges;
 mod consent;
 mod hostile;
-mod notified;
 mod refunds;
 mod reservations;
+mod send_sms;
 mod served;
-mod texts;
+mod sms_notification;
 
 const NUMBER: &str = "35100123";
 const SECRET: &str = "secret";

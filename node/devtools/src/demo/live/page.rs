@@ -11,8 +11,8 @@ use axum::http::header::{ACCEPT_LANGUAGE, CONTENT_TYPE, COOKIE, LOCATION, SET_CO
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::{get, post};
-use mpss_channels::http::encoded;
 use mpss_domain::ProvinceId;
+use mpss_http::percent::encoded;
 use tokio::sync::mpsc;
 
 use super::super::caller::yuan;

@@ -1,0 +1,66 @@
+//! Checks of the authenticated caller that handlers make after parsing a request.
+
+use mpss_core::caller::Who;
+use mpss_domain::audit::notes::Note;
+use mpss_domain::staff::{Act, Outsider, Rights};
+use mpss_domain::{Msisdn, ProvinceId, Refusal};
+use mpss_http::{EdgeCode, Problem};
+
+use super::identity::not_here;
+use crate::api_request::ApiRequest;
+use crate::api_state::ApiParts;
+
+impl ApiRequest {
+    /// The rights of a person or script, for operations that no door serves to anybody else.
+    pub(crate) fn staff(&self) -> Result<&Rights, Problem> {
+        self.caller.rights().ok_or_else(|| EdgeCode::CredentialNeeded.into())
+    }
+
+    /// The name of the authenticated staff user; for a script's token, the name of its owner.
+    pub(crate) fn staff_name(&self) -> Result<String, Problem> {
+        Ok(self.staff()?.name.to_string())
+    }
+}
+
+impl ApiParts {
+    /// Gives a request of a channel or a node its audit line. Their commands are no acts, so the line comes before.
+    pub(crate) async fn note_request(
+        &self,
+        call: &ApiRequest,
+        act: Act,
+        about: String,
+        customer: Option<Msisdn>,
+    ) -> Result<(), Problem> {
+        let who = match &call.caller.who {
+            Who::Staff(rights, _) => rights.to_string(),
+            Who::Replica(number) => format!("node:{number}"),
+            _ => return Ok(()),
+        };
+        let note = Note {
+            act: act.rule().name.to_owned(),
+            who,
+            about: vec![about],
+            customer,
+            reason: String::new(),
+            refused: None,
+        };
+        self.staff.note_before(note).await.map_err(Problem::unanswered)
+    }
+
+    /// A subscriber asks for the own number alone, a channel for those of its province.
+    pub(crate) fn check_number(&self, call: &ApiRequest, msisdn: Msisdn) -> Result<(), Problem> {
+        match call.caller.who {
+            Who::Subscriber(own) if own != msisdn => Err(Problem::refused(Refusal::NotPermitted).blaming("msisdn")),
+            Who::Staff(..) => self.home_elsewhere(msisdn)?.map_or(Ok(()), |home| Err(not_here(home))),
+            _ => Ok(()),
+        }
+    }
+
+    /// The name of the authenticated cash agent, who takes and pays out cash only for accounts of its own province.
+    pub(crate) fn cash_agent(&self, call: &ApiRequest, home: Option<ProvinceId>) -> Result<String, Problem> {
+        if call.staff()?.channel != Some(Outsider::Agent) {
+            return Err(Refusal::NotPermitted.into());
+        }
+        self.elsewhere(home).map_or_else(|| call.staff_name(), |home| Err(not_here(home)))
+    }
+}

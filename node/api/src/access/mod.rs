@@ -1,0 +1,212 @@
+//! Access control, before any handler and before a body is read.
+//!
+//! ```text
+//!  at this door? ─▶ proved? ─▶ within its rate? ─▶ may it? ─▶ its own row? ─▶ look recorded ─▶ handler ─▶ masked
+//!       404           401            429             403          404
+//! ```
+//!
+//! The rights to a change are checked a second time by the state machine, in the entry that makes it.
+
+use std::net::IpAddr;
+
+use axum::extract::{MatchedPath, Request, State};
+use axum::http::header::{
+    AUTHORIZATION, CACHE_CONTROL, STRICT_TRANSPORT_SECURITY, WWW_AUTHENTICATE, X_FRAME_OPTIONS, X_XSS_PROTECTION,
+};
+use axum::http::request::Parts;
+use axum::http::{HeaderName, HeaderValue, Method, StatusCode};
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use mpss_core::caller::{Caller, Proof, Who};
+use mpss_domain::Refusal;
+use mpss_domain::audit::UNKNOWN;
+use mpss_domain::audit::notes::Note;
+use mpss_domain::staff::{Act, Outsider};
+use mpss_http::{EdgeCode, Problem};
+use mpss_routing::wire::FORWARDED_HEADER;
+use mpss_runtime::NodeName;
+
+mod caller_checks;
+pub(crate) mod credential;
+pub mod development;
+mod identity;
+mod masking;
+pub(super) mod operations;
+mod owner;
+pub(super) mod rates;
+
+use crate::api_request::Answer;
+use crate::api_state::ApiState;
+use crate::{ROUTES, TO_LEADER};
+use operations::Operation;
+pub(super) use operations::{Route, route};
+
+/// In a request: a subscriber's session, beside a channel's token. In an answer: the session, renewed.
+pub(super) const SESSION: HeaderName = HeaderName::from_static("mpss-session");
+
+/// A listener, by the callers it is for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Door {
+    /// Subscribers and channels.
+    Public,
+    /// SPs and other partners, and gates.
+    Sp,
+    /// Staff and scripts.
+    Operator,
+    /// Monitoring.
+    Metrics,
+    /// Requests that another province passes on.
+    Forwarded,
+    /// The only listener of development mode. It treats each request as the listener of the caller's type would.
+    Development,
+}
+
+/// One request at a door.
+struct Visitor<'a> {
+    api: &'a ApiState,
+    /// `None` for a page of this node, which has proved its caller.
+    door: Option<Door>,
+    operation: &'a Operation,
+    route: &'a str,
+    parts: Parts,
+}
+
+/// The layer of a door.
+pub(super) async fn admit(
+    State((api, door)): State<(ApiState, Option<Door>)>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let door = if door == Some(Door::Development) { Some(development::listener_for(&api, &request)) } else { door };
+    let mut response = Box::pin(pass(&api, door, request, next)).await.into_response();
+    if response.status() == StatusCode::UNAUTHORIZED && door != Some(Door::Sp) {
+        response.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
+    }
+    response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    with_browser_headers(response).await
+}
+
+/// Tells browsers to keep to TLS, to show no answer in a frame, and to leave off the XSS filter that old ones have.
+pub async fn with_browser_headers(mut response: Response) -> Response {
+    let headers = [(STRICT_TRANSPORT_SECURITY, "max-age=31536000"), (X_FRAME_OPTIONS, "DENY"), (X_XSS_PROTECTION, "0")];
+    for (name, value) in headers {
+        response.headers_mut().insert(name, HeaderValue::from_static(value));
+    }
+    response
+}
+
+async fn pass(api: &ApiState, door: Option<Door>, request: Request, next: Next) -> Answer {
+    let (mut parts, body) = request.into_parts();
+    let replica = parts.extensions.get::<NodeName>().map(|node| node.number);
+    let replica = replica.or_else(|| development::node(api, &parts.headers)).filter(|_| door != Some(Door::Forwarded));
+    let route = parts.extensions.get::<MatchedPath>().and_then(|path| ROUTES.operations.get_key_value(path.as_str()));
+    let (route, operations) = route.ok_or(EdgeCode::UnknownRoute)?;
+    let is_here = |operation: &&Operation| replica.is_some() || door.is_none_or(|door| operation.stands_at(door));
+    let method = if parts.method == Method::HEAD { "GET" } else { parts.method.as_str() };
+    let operation = match operations.iter().find(|operation| operation.method == method) {
+        None if operations.iter().any(|other| is_here(&other)) => return Err(EdgeCode::MethodNotAllowed.into()),
+        found => found.filter(is_here).ok_or(EdgeCode::UnknownRoute)?,
+    };
+    if let Some(number) = replica {
+        parts.extensions.insert(Caller::new(Who::Replica(number), Proof::Certificate));
+    } else if door != Some(Door::Forwarded) {
+        refuse_headers_of_nodes(&parts, door)?;
+    }
+
+    let mut visitor = Visitor { api, door, operation, route, parts };
+    let (caller, session) = visitor.admitted().await?;
+    // Anybody may top up any account by card, and must not learn its number that way.
+    let is_gift = door.is_some() && operation.acts.contains(&Act::CashTopUp);
+    let masks = is_gift || caller.rights().is_some() && masking::shows_subscribers(operation.acts[0]);
+    let is_staff = caller.rights().is_some();
+    visitor.parts.extensions.insert(caller);
+    if let Some(credential) = operation.credential {
+        visitor.parts.extensions.insert(credential);
+    }
+    let mut response = next.run(Request::from_parts(visitor.parts, body)).await;
+    response.headers_mut().extend(session.and_then(|token| Some((SESSION, HeaderValue::try_from(token).ok()?))));
+    if is_staff || operation.acts == [Act::PartnerCall] && response.status().is_success() {
+        response.extensions_mut().insert(mpss_http::accept::Proved);
+    }
+    if masks { masking::masked(response).await } else { Ok(response) }
+}
+
+fn refuse_headers_of_nodes(parts: &Parts, door: Option<Door>) -> Result<(), Problem> {
+    let is_of_nodes = |name: &&HeaderName| {
+        // Staff may ask a follower for its own view.
+        let stays = **name == TO_LEADER && matches!(door, Some(Door::Public | Door::Sp));
+        stays || name.as_str().starts_with(FORWARDED_HEADER) || **name == crate::rails::former_home::FORMER_HOME
+    };
+    match parts.headers.keys().find(is_of_nodes) {
+        Some(name) => Err(Problem::field(EdgeCode::InvalidValue, name.to_string(), "only nodes send this header")),
+        None => Ok(()),
+    }
+}
+
+impl Visitor<'_> {
+    /// The caller, and its session renewed.
+    async fn admitted(&mut self) -> Result<(Caller, Option<String>), Problem> {
+        let act = self.operation.acts[0];
+        let is_local_monitor = act == Act::MetricsRead && self.api.context.settings.listen.metrics.ip().is_loopback();
+        // A partner's signature covers the body, so it is checked when that has come.
+        if is_local_monitor || matches!(act, Act::HealthRead | Act::PartnerCall) {
+            return Ok((Caller::ANYBODY, None));
+        }
+        let (caller, session) = match self.identify().await {
+            Ok(found) => found,
+            Err(problem) => {
+                self.within_rate(&Caller::ANYBODY)?;
+                return Err(self.refused(&Caller::ANYBODY, problem));
+            }
+        };
+        self.within_rate(&caller)?;
+        self.bucket(&caller).map(|bucket| self.parts.extensions.insert(bucket));
+        self.permit(&caller).map_err(|problem| self.refused(&caller, problem))?;
+        let row = self.own_row(&caller).await.map_err(|problem| self.refused(&caller, problem))?;
+        if caller.rights().is_some() && act.is_recorded_look() {
+            let mut note = Note { customer: row.customer, ..self.note(&caller) };
+            note.about.extend(row.id);
+            self.api.staff.note_before(note).await.map_err(Problem::unanswered)?;
+        }
+        Ok((caller, session))
+    }
+
+    fn permit(&self, caller: &Caller) -> Result<(), Problem> {
+        let operation = self.operation;
+        let may = match &caller.who {
+            _ if operation.is_open_to(Outsider::Nobody) => true,
+            // The state machine refuses a token's decision, and says when it is the maker's.
+            Who::Staff(rights, _) if operation.acts == [Act::ActDecide] => rights.channel.is_none(),
+            Who::Staff(rights, _) => operation.acts.iter().any(|act| rights.may_begin(*act)),
+            Who::Subscriber(_) => operation.is_open_to(Outsider::Subscriber),
+            Who::Replica(_) => operation.is_open_to(Outsider::Replica),
+            _ => return Err(EdgeCode::CredentialNeeded.into()),
+        };
+        let why = || format!("this is {}; `mpss acts` says who may", operation.acts[0].rule().name);
+        if may { Ok(()) } else { Err(Problem::refused(Refusal::NotPermitted).because(why())) }
+    }
+
+    /// Has the refusal of staff, or of somebody who claims to be, put into the audit log.
+    fn refused(&self, caller: &Caller, problem: Problem) -> Problem {
+        let claims = self.door == Some(Door::Operator) && self.parts.headers.contains_key(AUTHORIZATION);
+        if matches!(problem.status(), 401..=404) && (claims || caller.rights().is_some()) {
+            let mut note = Note { refused: Some(problem.code().to_owned()), ..self.note(caller) };
+            note.about.extend(self.address().map(|address| address.to_string()));
+            self.api.staff.note_refusal(note);
+        }
+        problem
+    }
+
+    fn note(&self, caller: &Caller) -> Note {
+        let (who, reason) = match &caller.who {
+            Who::Staff(rights, reason) => (rights.to_string(), reason.clone()),
+            _ => (UNKNOWN.to_owned(), String::new()),
+        };
+        let (act, about) = (self.operation.acts[0].rule().name.to_owned(), vec![self.operation.id.clone()]);
+        Note { act, who, about, customer: None, reason, refused: None }
+    }
+
+    fn address(&self) -> Option<IpAddr> {
+        self.parts.extensions.get::<mpss_http::accept::From>().map(|from| from.0.to_canonical())
+    }
+}

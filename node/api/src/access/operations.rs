@@ -1,0 +1,131 @@
+//! Route declarations: each endpoint with the permission that it requires. The permission determines the listeners that
+//! serve the endpoint.
+
+use std::collections::BTreeMap;
+
+use mpss_domain::staff::Act::{self, *};
+use mpss_domain::staff::Outsider;
+use utoipa::openapi::path::Operation as Described;
+use utoipa::openapi::response::ResponseBuilder;
+use utoipa::openapi::security::SecurityRequirement;
+use utoipa::openapi::{Content, Ref};
+use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouter};
+
+use super::Door;
+use super::credential::Credential;
+use crate::api_state::ApiState;
+
+/// Declares the [`Route`] of a `#[utoipa::path]` handler.
+///
+/// ```text
+/// route!(show, OrderLook)                 requires a permission
+/// route!(refund, OrderRefund | OwnOrder)  requires either; the first determines the listeners and the audit action
+/// route!(pay, Credential::Upp)            requires a partner's signature
+/// ```
+macro_rules! route {
+    ($handler:ident, Credential::$credential:ident) => {
+        Route::new(utoipa_axum::routes!($handler), &[mpss_domain::staff::Act::PartnerCall], Some(Credential::$credential))
+    };
+    ($handler:ident, $($permission:ident)|+) => {
+        Route::new(utoipa_axum::routes!($handler), &[$(mpss_domain::staff::Act::$permission),+], None)
+    };
+}
+pub(crate) use route;
+
+/// A handler with its OpenAPI description and access rules. Created by `route!`.
+pub(crate) struct Route {
+    handler: UtoipaMethodRouter<ApiState>,
+    path: String,
+    operation: Operation,
+}
+
+impl Route {
+    /// Creates a route and adds its access rules to its OpenAPI description.
+    ///
+    /// # Panics
+    /// Panics if a partner's route has no credential, because it would be served without authentication.
+    pub(crate) fn new(
+        mut handler: UtoipaMethodRouter<ApiState>,
+        acts: &'static [Act],
+        credential: Option<Credential>,
+    ) -> Self {
+        let (path, item) = handler.1.paths.iter_mut().next().expect("a handler has one path");
+        assert_eq!(acts.contains(&PartnerCall), credential.is_some(), "{path}: declare the partner's `Credential`");
+        let (method, described) =
+            [("GET", &mut item.get), ("POST", &mut item.post), ("PUT", &mut item.put), ("PATCH", &mut item.patch)]
+                .into_iter()
+                .find_map(|(method, described)| Some((method, described.as_mut()?)))
+                .expect("a handler serves GET, POST, PUT or PATCH");
+        let id = described.operation_id.clone().unwrap_or_default();
+        let operation = Operation { method, id, acts, credential };
+        operation.describe(described);
+        let path = path.clone();
+        Self { handler, path, operation }
+    }
+
+    /// Adds the handler to `router` and its access rules to `operations`.
+    pub(crate) fn register(
+        self,
+        router: OpenApiRouter<ApiState>,
+        operations: &mut Operations,
+    ) -> OpenApiRouter<ApiState> {
+        operations.entry(self.path).or_default().push(self.operation);
+        router.routes(self.handler)
+    }
+}
+
+/// An operation as a door sees it.
+#[derive(Debug)]
+pub(crate) struct Operation {
+    pub(super) method: &'static str,
+    pub(super) id: String,
+    /// At least one.
+    pub(super) acts: &'static [Act],
+    /// The signature that a partner must present; `None` for other callers.
+    pub(super) credential: Option<Credential>,
+}
+
+/// Operations by the template of their path.
+pub(crate) type Operations = BTreeMap<String, Vec<Operation>>;
+
+impl Operation {
+    pub(super) fn is_open_to(&self, outsider: Outsider) -> bool {
+        self.acts.iter().any(|act| act.rule().outsiders.contains(&outsider))
+    }
+
+    pub(super) fn stands_at(&self, door: Door) -> bool {
+        match (self.acts[0], door) {
+            (_, Door::Forwarded) => self.stands_at(Door::Public) || self.stands_at(Door::Sp),
+            (HealthRead, _) | (_, Door::Development) => true,
+            (DocsRead, _) => door != Door::Metrics,
+            (PartnerCall | TicketCheck, _) => door == Door::Sp,
+            (MetricsRead, _) => door == Door::Metrics,
+            (SignIn | PersonRecover | CaInstall | SecretRotate, _) => door == Door::Operator,
+            (act, Door::Operator) => !act.rule().begins.is_empty(),
+            (act, Door::Public) => act.rule().outsiders.iter().any(|open| *open != Outsider::Replica),
+            (_, Door::Sp | Door::Metrics) => false,
+        }
+    }
+
+    fn describe(&self, described: &mut Described) {
+        let doors =
+            [(Door::Public, "public"), (Door::Sp, "sp"), (Door::Operator, "operator"), (Door::Metrics, "metrics")];
+        let doors = doors.into_iter().filter(|(door, _)| self.stands_at(*door)).map(|(_, name)| name);
+        let extensions = described.extensions.get_or_insert_default();
+        extensions.insert("x-mpss-act".to_owned(), self.acts.iter().map(|act| act.rule().name).collect());
+        extensions.insert("x-mpss-door".to_owned(), doors.collect());
+        let scheme = match self.credential {
+            Some(Credential::Sp) => Some("sp_signature"),
+            Some(_) => Some("shared_key"),
+            None => (!self.is_open_to(Outsider::Nobody)).then_some("bearer"),
+        };
+        described.security = Some(scheme.into_iter().map(|name| SecurityRequirement::new(name, [""; 0])).collect());
+        // A change of terms answers with the terms that wait, and describes that itself.
+        if self.acts.iter().any(|act| !act.rule().approves.is_empty() && *act != AgreementMake) {
+            let waits = ResponseBuilder::new()
+                .description("Waits for a second person; nothing has happened yet")
+                .content("application/json", Content::new(Some(Ref::from_schema_name("ActTaken"))));
+            described.responses.responses.insert("202".to_owned(), waits.build().into());
+        }
+    }
+}

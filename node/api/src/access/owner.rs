@@ -1,0 +1,137 @@
+//! Ownership of the row that a path names. For a subscriber, and for the people of an SP, somebody else's row and a row
+//! that does not exist get one answer.
+
+use std::fmt::Display;
+use std::str::FromStr;
+
+use axum::extract::{FromRequestParts, RawPathParams};
+use mpss_core::caller::{Caller, Proof, Who};
+use mpss_core::request_error::RequestError;
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::base::time::IdError;
+use mpss_domain::staff::{Act, Outsider};
+use mpss_domain::{Msisdn, ProvinceId, Refusal, SpId, State};
+use mpss_http::guard::is_change;
+use mpss_http::query::Query;
+use mpss_http::validation::field;
+use mpss_http::{EdgeCode, Problem};
+
+use super::Visitor;
+
+/// The row of a request.
+#[derive(Default)]
+pub(super) struct Row {
+    pub(super) id: Option<String>,
+    pub(super) customer: Option<Msisdn>,
+    sp: Option<SpId>,
+    /// Of an order: the province in which the buyer was.
+    location: Option<ProvinceId>,
+    /// The handler passes the request on, and the other province looks.
+    is_elsewhere: bool,
+    /// The answer where there is no such row; `None` when the path names none.
+    missing: Option<Problem>,
+}
+
+fn of_customer(msisdn: Msisdn) -> Row {
+    Row { customer: Some(msisdn), ..Row::default() }
+}
+
+fn of_sp(sp: SpId) -> Row {
+    Row { sp: Some(sp), ..Row::default() }
+}
+
+impl Visitor<'_> {
+    /// The row that the request names, when the caller may know of it.
+    pub(super) async fn own_row(&mut self, caller: &Caller) -> Result<Row, Problem> {
+        if self.operation.is_open_to(Outsider::Nobody) {
+            return Ok(Row::default());
+        }
+        let row = self.row().await?;
+        // Such a change names its owner in the body: handler and state machine compare that.
+        let has_no_row = row.missing.is_none()
+            && (is_change(&self.parts.method)
+                || self.operation.acts == [Act::ActLook]
+                || self.operation.id == "show_session");
+        let is_own = match &caller.who {
+            Who::Subscriber(msisdn) => {
+                // A province speaks for its own subscribers, and for visitors about the orders they placed there.
+                let may_vouch = |province| self.api.is_home(province, *msisdn) || row.location == Some(province);
+                let is_proved = caller.proof != Proof::Certificate || self.forwarder().is_some_and(may_vouch);
+                is_proved && (has_no_row || row.customer == Some(*msisdn))
+            }
+            Who::Staff(rights, _) if rights.sp.is_some() => has_no_row || row.sp == rights.sp,
+            _ => true,
+        };
+        if is_own || row.is_elsewhere {
+            Ok(row)
+        } else {
+            Err(row.missing.unwrap_or_else(|| Refusal::NotPermitted.into()))
+        }
+    }
+
+    async fn row(&mut self) -> Result<Row, Problem> {
+        let params = RawPathParams::from_request_parts(&mut self.parts, &()).await.map_err(|_| EdgeCode::InvalidId)?;
+        let number = |text: &str| {
+            Ok(Row {
+                missing: Some(EdgeCode::SubscriberNotFound.into()),
+                ..of_customer(field::msisdn("msisdn", text)?)
+            })
+        };
+        let kind = self.route.split('/').nth(2).unwrap_or_default();
+        if kind == "texts" {
+            let query = Query::read(self.parts.uri.query().unwrap_or_default(), &["msisdn", "limit"])?;
+            return query.get("msisdn").map_or_else(|| Ok(Row::default()), number);
+        }
+        let Some(id) = params.iter().next().map(|(_, id)| id) else { return Ok(Row::default()) };
+        let order = |state: &State, id| {
+            state.order(id).map(|row| Row { sp: Some(row.sp), location: Some(row.location), ..of_customer(row.msisdn) })
+        };
+        let top_up = |state: &State, id| {
+            state.recharge(id).map(|row| row.msisdn).or_else(|| Some(state.bank_top_up(id)?.msisdn)).map(of_customer)
+        };
+        let account = |state: &State, id| state.account(id).map(|row| of_customer(row.msisdn));
+        let transfer = |state: &State, id| state.transfer(id).map(|row| of_customer(row.payer));
+        let binding = |state: &State, id| state.binding_request(id).map(|row| of_customer(row.msisdn));
+        let product = |state: &State, id| state.product(id).map(|row| of_sp(row.terms().sp));
+        let award = |state: &State, id| state.award(id).map(|row| Row { sp: Some(row.sp), ..of_customer(row.msisdn) });
+        let settlement = |state: &State, id| match state.settlement(id)?.counterparty {
+            Counterparty::Sp(sp) => Some(of_sp(sp)),
+            _ => None,
+        };
+        match kind {
+            "settlements" => self.find(id, Refusal::SettlementNotFound, settlement).await,
+            "payout-files" => self.find(id, Refusal::SettlementNotFound, |_, _: mpss_domain::PayoutFileId| None).await,
+            "subscribers" => number(id),
+            "accounts" => self.find(id, Refusal::AccountNotFound, account).await,
+            "orders" => self.find(id, Refusal::OrderNotFound, order).await,
+            "top-ups" => self.find(id, Refusal::TopUpNotFound, top_up).await,
+            "transfers" => self.find(id, Refusal::TransferNotFound, transfer).await,
+            "bindings" => self.find(id, Refusal::BindingRequestNotFound, binding).await,
+            "sps" => self.find(id, Refusal::SpNotFound, |_, id| Some(of_sp(id))).await,
+            "products" => self.find(id, Refusal::ProductNotFound, product).await,
+            "awards" => self.find(id, Refusal::AwardNotFound, award).await,
+            "sp-applications" => self.find(id, Refusal::SpNotFound, |_, _: mpss_domain::SpApplicationId| None).await,
+            _ => Ok(Row::default()),
+        }
+    }
+
+    async fn find<I>(
+        &self,
+        id: &str,
+        missing: impl Into<Problem>,
+        find: impl FnOnce(&State, I) -> Option<Row>,
+    ) -> Result<Row, Problem>
+    where
+        I: IssuedId + Display + FromStr<Err = IdError>,
+    {
+        let id: I = field::id("id", id)?;
+        let row = if self.api.elsewhere(id.province()).is_some() {
+            Row { is_elsewhere: true, ..Row::default() }
+        } else {
+            let found = self.api.context.replica.read_linearizable_about(id, |state| find(state, id)).await;
+            found.map_err(RequestError::from)?.unwrap_or_default()
+        };
+        Ok(Row { id: Some(id.to_string()), missing: Some(missing.into().of_path()), ..row })
+    }
+}

@@ -1,0 +1,275 @@
+//! Adjustments (调账): made, approved by a second person, undone by two (accounting 4.3).
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use mpss_core::caller::CallerRequest;
+use mpss_domain::accounting::balancing::{Adjustment, AdjustmentStatus, DECISIONS_MAX, Decision, Way};
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::command::{Adjust, DecideAdjustment, ReverseAdjustment};
+use mpss_domain::{AdjustmentId, Outcome, Refusal, Reply, Verb};
+use mpss_http::validation::{field, text};
+use mpss_http::{Problem, response};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::access::{Route, route};
+use crate::accounting::checker::DecisionAsk;
+use crate::accounting::rows;
+use crate::accounts::unexpected;
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        route!(make, ReconAdjust),
+        route!(list, AccountingRead),
+        route!(show, AccountingRead),
+        route!(decide, ReconApprove),
+        route!(reverse, ReconAdjust),
+    ]
+}
+
+/// Differences that are decided in one way.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = Adjust)]
+struct AdjustAsk {
+    /// The differences.
+    #[schema(min_items = 1, max_items = 500, example = json!(["D20260101120000000-44-00001"]))]
+    difference_ids: Vec<String>,
+    /// `their_word`, `give_back`, `into_wallet`, `claim`, `sp_bears`, `write_off` or `explain`.
+    #[schema(example = "write_off")]
+    way: String,
+    /// The reason, for the record.
+    #[schema(max_length = 200, example = "confirmed with the bank")]
+    note: Option<String>,
+    /// The SP that bears a difference which names none.
+    #[schema(example = "S20260101120000000-44-00001")]
+    sp_id: Option<String>,
+}
+
+/// An adjustment, as a request has left it.
+#[derive(Debug, Serialize, ToSchema)]
+pub(super) struct AdjustmentMoved {
+    /// Its id.
+    #[schema(example = "J20260101120000000-44-00001")]
+    pub(super) adjustment_id: String,
+    /// `proposed` while it waits for a second person, `posted`, `refused` or `reversed`.
+    #[schema(example = "proposed")]
+    pub(super) status: &'static str,
+    /// Sum of its items, whatever their side.
+    fen: i64,
+}
+
+impl AdjustmentMoved {
+    fn of(row: &Adjustment, status: AdjustmentStatus) -> Self {
+        Self { adjustment_id: row.id.to_string(), status: status.name(), fen: row.fen().as_fen() }
+    }
+
+    /// As it was when it was made: a repeated request gets the first answer.
+    pub(super) fn when_made(row: &Adjustment) -> Self {
+        let waited = row.status == AdjustmentStatus::Proposed || !row.decided_by.is_empty();
+        Self::of(row, if waited { AdjustmentStatus::Proposed } else { AdjustmentStatus::Posted })
+    }
+}
+
+/// An adjustment.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = Adjustment)]
+struct AdjustmentBody<'a> {
+    #[serde(flatten)]
+    moved: AdjustmentMoved,
+    /// What it decides.
+    decisions: Vec<AdjustmentDecision<'a>>,
+    /// Its maker; empty when the agreement has decided.
+    by: &'a str,
+    /// Its second person; empty without one.
+    decided_by: &'a str,
+    /// The adjustment that it undoes.
+    reverses: Option<String>,
+    /// The newest adjustment that is to undo it.
+    reversal: Option<String>,
+    /// Time of its last change.
+    #[schema(format = DateTime)]
+    at: String,
+}
+
+/// The decision of one difference.
+#[derive(Debug, Serialize, ToSchema)]
+struct AdjustmentDecision<'a> {
+    /// The difference.
+    #[schema(example = "D20260101120000000-44-00001")]
+    difference_id: String,
+    /// The way.
+    #[schema(example = "write_off")]
+    way: &'static str,
+    /// The reason; may be empty.
+    note: &'a str,
+    /// The item that it was made about; positive in credit.
+    item_fen: i64,
+}
+
+impl<'a> AdjustmentBody<'a> {
+    fn of(row: &'a Adjustment) -> Self {
+        let decisions = row.decisions.iter().map(|(decision, item)| AdjustmentDecision {
+            difference_id: decision.difference.to_string(),
+            way: decision.way.name(),
+            note: &decision.note,
+            item_fen: item.as_fen(),
+        });
+        Self {
+            moved: AdjustmentMoved::of(row, row.status),
+            decisions: decisions.collect(),
+            by: &row.by,
+            decided_by: &row.decided_by,
+            reverses: row.reverses.map(|id| id.to_string()),
+            reversal: row.reversal.map(|id| id.to_string()),
+            at: row.at.to_string(),
+        }
+    }
+}
+
+/// A reason, which may be empty.
+pub(super) fn note(note: Option<&str>) -> Result<String, Problem> {
+    note.filter(|note| !note.is_empty())
+        .map_or(Ok(String::new()), |note| text::text("note", note, text::REASON_CHARS_MAX))
+}
+
+/// Proposes `verb`, and gives the adjustment that it came to.
+pub(super) async fn adjusted(
+    api: &ApiState,
+    request: CallerRequest,
+    verb: Verb,
+) -> Result<(Adjustment, Reply), Problem> {
+    let reply = api.propose(request, verb).await?;
+    let Outcome::Adjustment(id) = reply.outcome else { return Err(unexpected(&reply)) };
+    let row = rows::after(api, &reply).await?.adjustment(id).cloned().ok_or_else(|| unexpected(&reply))?;
+    Ok((row, reply))
+}
+
+fn made((row, reply): (Adjustment, Reply)) -> axum::response::Response {
+    response::created(&AdjustmentMoved::when_made(&row), &reply, &format!("/v1/adjustments/{}", row.id))
+}
+
+/// Decide differences.
+///
+/// All or none. From the agreement's `approval_from_fen` on, and always for `into_wallet` and `sp_bears`, it waits for a second person.
+#[utoipa::path(
+    post, path = "/v1/adjustments", tag = "accounting", operation_id = "make_adjustment", request_body = AdjustAsk,
+    responses((status = 201, description = "Posted, or proposed", body = AdjustmentMoved)),
+)]
+async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (key, ask) = (call.key()?, call.json::<AdjustAsk>()?);
+    field::within("difference_ids", ask.difference_ids.len(), 1..=DECISIONS_MAX)?;
+    let (way, note) = (rows::word("way", &ask.way, Way::ALL, Way::name)?, note(ask.note.as_deref())?);
+    let sp = ask.sp_id.as_deref().map(|id| field::id("sp_id", id)).transpose()?;
+    let decision =
+        |id: &String| Ok(Decision { difference: field::id("difference_ids", id)?, way, note: note.clone(), sp });
+    let decisions = ask.difference_ids.iter().map(decision).collect::<Result<_, Problem>>()?;
+    let verb = Verb::Adjust(Adjust { decisions, by: call.staff_name()? });
+    adjusted(&api, call.request(key, &ask), verb).await.map(made)
+}
+
+/// A page of adjustments.
+#[derive(Debug, Serialize, ToSchema)]
+struct AdjustmentPage<'a> {
+    /// The oldest first.
+    adjustments: Vec<AdjustmentBody<'a>>,
+    /// Cursor of the next page; absent on the last one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next_cursor: Option<String>,
+}
+
+/// List adjustments.
+#[utoipa::path(
+    get, path = "/v1/adjustments", tag = "accounting", operation_id = "list_adjustments",
+    params(
+        ("status" = Option<String>, Query, description = "In this status only: `proposed`, `posted`, `refused` or `reversed`", example = "proposed"),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the page before", example = "J20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, description = "Adjustments on the page, 1 to 5000; 1000 when not given"),
+    ),
+    responses((status = 200, description = "A page", body = AdjustmentPage<'_>)),
+)]
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let query = call.query(&["status", "cursor", "limit"])?;
+    let status = rows::chosen(&query, "status", |name, word| {
+        rows::word(name, word, AdjustmentStatus::ALL, AdjustmentStatus::name)
+    })?;
+    let state = rows::newest(&api).await?;
+    let wanted = state.adjustments().filter(|row| status.is_none_or(|status| row.status == status));
+    let (page, next_cursor) = rows::page(&query, wanted, |row| row.id)?;
+    Ok(response::found(&AdjustmentPage {
+        adjustments: page.into_iter().map(AdjustmentBody::of).collect(),
+        next_cursor,
+    }))
+}
+
+/// Get an adjustment.
+#[utoipa::path(
+    get, path = "/v1/adjustments/{id}", tag = "accounting", operation_id = "show_adjustment",
+    params(("id" = String, Path, description = "The adjustment", example = "J20260101120000000-44-00001")),
+    responses((status = 200, description = "The adjustment, with its maker and its second person", body = AdjustmentBody<'_>)),
+)]
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (id, _): (AdjustmentId, _) = (call.id()?, call.query(&[])?);
+    if let Some(elsewhere) = api.elsewhere(id.province()) {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let state = rows::newest(&api).await?;
+    let row = state.adjustment(id).ok_or_else(|| Problem::not_found(Refusal::AdjustmentNotFound))?;
+    Ok(response::found(&AdjustmentBody::of(row)))
+}
+
+/// Approve or refuse an adjustment.
+///
+/// Or the undoing that waits for it: that is decided under either id.
+#[utoipa::path(
+    post, path = "/v1/adjustments/{id}/decision", tag = "accounting", operation_id = "decide_adjustment",
+    params(("id" = String, Path, description = "The adjustment", example = "J20260101120000000-44-00001")),
+    request_body = DecisionAsk,
+    responses((status = 200, description = "The adjustment of the path", body = AdjustmentMoved)),
+)]
+async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (key, adjustment, ask): (_, AdjustmentId, DecisionAsk) = (call.key()?, call.id()?, call.json()?);
+    let (approved, by) = (ask.approves()?, call.staff_name()?);
+    if let Some(elsewhere) = api.elsewhere(adjustment.province()) {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let verb = Verb::DecideAdjustment(DecideAdjustment { adjustment, approved, by });
+    let (decided, reply) = adjusted(&api, call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
+    let status = match (decided.id == adjustment, approved) {
+        (true, true) | (false, false) => AdjustmentStatus::Posted,
+        (true, false) => AdjustmentStatus::Refused,
+        (false, true) => AdjustmentStatus::Reversed,
+    };
+    let body = AdjustmentMoved { adjustment_id: adjustment.to_string(), ..AdjustmentMoved::of(&decided, status) };
+    Ok(response::changed(StatusCode::OK, &body, &reply))
+}
+
+/// The wish to undo an adjustment.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = ReverseAdjustment)]
+struct ReversalAsk {
+    /// The reason, for the record.
+    #[schema(max_length = 200, example = "the bank has found it")]
+    note: Option<String>,
+}
+
+/// Propose to undo an adjustment.
+///
+/// By a new one, which posts the opposite once a second person approves.
+#[utoipa::path(
+    post, path = "/v1/adjustments/{id}/reversal", tag = "accounting", operation_id = "reverse_adjustment",
+    params(("id" = String, Path, description = "The adjustment", example = "J20260101120000000-44-00001")),
+    request_body = ReversalAsk, responses((status = 201, description = "The new adjustment", body = AdjustmentMoved)),
+)]
+async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (key, adjustment, ask): (_, AdjustmentId, ReversalAsk) = (call.key()?, call.id()?, call.json()?);
+    let (note, by) = (note(ask.note.as_deref())?, call.staff_name()?);
+    if let Some(elsewhere) = api.elsewhere(adjustment.province()) {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let verb = Verb::ReverseAdjustment(ReverseAdjustment { adjustment, note, by });
+    adjusted(&api, call.request(key, &ask), verb).await.map(made).map_err(Problem::of_path)
+}

@@ -1,0 +1,213 @@
+//! Differences, with both sides beside each other (accounting 3.5).
+
+use axum::extract::State;
+use mpss_core::accounting::differences::{Filter, ways_of};
+use mpss_domain::accounting::balancing::{Difference, DifferenceStatus, Side, Way};
+use mpss_domain::accounting::reconciliation::Class;
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::{DifferenceId, Msisdn, Refusal, State as ProvinceState};
+use mpss_http::validation::field;
+use mpss_http::{Problem, response};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::access::{Route, route};
+use crate::accounting::{download, rows};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(list, AccountingRead), route!(show, AccountingRead)]
+}
+
+/// Something that two books do not agree on (差错).
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = Difference)]
+struct DifferenceBody<'a> {
+    /// Its id.
+    #[schema(example = "D20260101120000000-44-00001")]
+    difference_id: String,
+    /// The other side.
+    #[schema(example = "bank")]
+    counterparty: String,
+    /// The day of the file that showed it, or of the call.
+    #[schema(format = Date, example = "2026-11-23")]
+    day: String,
+    /// The run that has spoken of it last.
+    run_id: Option<String>,
+    /// Its class, such as `theirs_only` (长款), `ours_only` (短款), `amount_differs` or `in_doubt`.
+    #[schema(example = "theirs_only")]
+    class: &'static str,
+    /// `open`, `proposed`, `decided`, `to_look_at` or `gone`.
+    #[schema(example = "open")]
+    status: &'static str,
+    /// Our line; null when we have none.
+    ours: Option<SideBody<'a>>,
+    /// Their line; null when they have none.
+    theirs: Option<SideBody<'a>>,
+    /// What they have more than our books.
+    fen: i64,
+    /// What it holds in suspense now; positive in credit.
+    item_fen: i64,
+    /// When it was found.
+    #[schema(format = DateTime)]
+    since: String,
+    /// Accounting days since then.
+    age_days: u32,
+    /// What is known of a call in doubt: `unknown`, `done`, `not_done`, `declined` or `disputed`.
+    #[schema(example = "unknown")]
+    verdict: &'static str,
+    /// The order concerned; its timeline is at /v1/orders/{id}.
+    order_id: Option<String>,
+    /// The subscriber concerned.
+    #[schema(example = "189****5678")]
+    msisdn_masked: Option<String>,
+    /// The SP concerned.
+    sp_id: Option<String>,
+    /// The newest adjustment about it.
+    adjustment_id: Option<String>,
+    /// The day by which a claim is to be paid.
+    #[schema(format = Date)]
+    claim_due: Option<String>,
+    /// The ways in which it can be decided now.
+    possible_ways: Vec<&'static str>,
+}
+
+/// One side's line.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = DifferenceSide)]
+struct SideBody<'a> {
+    /// Its number among our lines, or in their file; 0 when it has none.
+    line: u64,
+    /// Its kind as written.
+    kind: &'a str,
+    /// Our id as written; may be empty.
+    our_id: &'a str,
+    /// Their id; may be empty.
+    their_id: &'a str,
+    /// This side's time of it.
+    time: Option<String>,
+    /// Its amount.
+    amount_fen: i64,
+    /// Its fee.
+    fee_fen: i64,
+    /// Its status as written, or a call's phase.
+    status: &'a str,
+    /// This side's day of it.
+    day: Option<String>,
+    /// Why it is unreadable or rejected, or a statement's remittance text; may be empty.
+    note: &'a str,
+}
+
+impl<'a> SideBody<'a> {
+    fn of(side: &'a Side) -> Self {
+        Self {
+            line: side.line,
+            kind: &side.kind,
+            our_id: &side.our_id,
+            their_id: &side.their_id,
+            time: side.time.map(|time| mpss_formats::china_time(time).to_string()),
+            amount_fen: side.amount.as_fen(),
+            fee_fen: side.fee.as_fen(),
+            status: &side.status,
+            day: side.day.map(|day| day.to_string()),
+            note: &side.note,
+        }
+    }
+}
+
+impl<'a> DifferenceBody<'a> {
+    fn of(state: &ProvinceState, row: &'a Difference) -> Self {
+        Self {
+            difference_id: row.id.to_string(),
+            counterparty: row.counterparty.to_string(),
+            day: row.day.to_string(),
+            run_id: row.run.map(|id| id.to_string()),
+            class: row.class.name(),
+            status: row.status.name(),
+            ours: row.ours.as_deref().map(SideBody::of),
+            theirs: row.theirs.as_deref().map(SideBody::of),
+            fen: row.fen.as_fen(),
+            item_fen: row.item.as_fen(),
+            since: row.since.to_string(),
+            age_days: row.age_days(state.open_day()),
+            verdict: row.verdict.name(),
+            order_id: row.order.map(|id| id.to_string()),
+            msisdn_masked: row.msisdn.map(Msisdn::masked),
+            sp_id: row.sp.map(|id| id.to_string()),
+            adjustment_id: row.adjustment.map(|id| id.to_string()),
+            claim_due: row.claim_due.map(|day| day.to_string()),
+            possible_ways: ways_of(state, row).into_iter().map(Way::name).collect(),
+        }
+    }
+}
+
+/// A page of differences.
+#[derive(Debug, Serialize, ToSchema)]
+struct DifferencePage<'a> {
+    /// The oldest first.
+    differences: Vec<DifferenceBody<'a>>,
+    /// Their number on all pages.
+    total: usize,
+    /// Cursor of the next page; absent on the last one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next_cursor: Option<String>,
+}
+
+/// List differences.
+///
+/// As CSV the list is whole, and has the empty columns `way` and `note`: fill them in and send it to `/v1/difference-files`.
+#[utoipa::path(
+    get, path = "/v1/differences", tag = "accounting", operation_id = "list_differences",
+    params(
+        ("run_id" = Option<String>, Query, description = "Of this run only", example = "X20260101120000000-44-00001"),
+        ("class" = Option<String>, Query, example = "theirs_only", description = "Of this class only: `unreadable`, `repeated_line`, `unknown_order`, `undone_here`, `late_acceptance`, `theirs_only`, `status_differs`, `amount_differs`, `fee_differs`, `wrong_day`, `matched`, `waiting`, `ours_only`, `in_doubt` or `billing_rejected`; a matched one is what a file differs by within the tolerance"),
+        ("status" = Option<String>, Query, description = "In this status only: `open`, `proposed`, `decided`, `to_look_at` or `gone`", example = "open"),
+        ("counterparty" = Option<String>, Query, description = "With this counterparty only", example = "bank"),
+        ("day" = Option<String>, Query, format = Date, description = "Of this day only", example = "2026-11-23"),
+        ("format" = Option<String>, Query, description = "`json` or `csv`; by the header Accept when not given", example = "json"),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the page before", example = "D20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, description = "Differences on the page, 1 to 5000; 1000 when not given"),
+    ),
+    responses((status = 200, description = "A page, or the file", content((DifferencePage<'_> = "application/json"), (String = "text/csv")))),
+)]
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let query = call.query(&["run_id", "class", "status", "counterparty", "day", "format", "cursor", "limit"])?;
+    let status = |name, word: &str| rows::word(name, word, DifferenceStatus::ALL, DifferenceStatus::name);
+    let filter = Filter {
+        run: rows::chosen(&query, "run_id", field::id)?,
+        class: rows::chosen(&query, "class", |name, word| rows::word(name, word, Class::ALL, Class::name))?,
+        status: rows::chosen(&query, "status", status)?,
+        counterparty: rows::chosen(&query, "counterparty", field::id)?,
+        day: rows::chosen(&query, "day", rows::day)?,
+    };
+    let is_csv =
+        rows::chosen(&query, "format", |name, word| field::choice(name, word, &[("json", false), ("csv", true)]))?;
+    let state = rows::newest(&api).await?;
+    if filter.run.is_some_and(|run| state.run(run).is_none()) {
+        return Err(Problem::refused(Refusal::RunNotFound).blaming("run_id"));
+    }
+    let all = filter.select(&state);
+    let (page, next_cursor) = rows::page(&query, all.iter(), |row| row.id)?;
+    if is_csv.unwrap_or_else(|| download::accepts_only(&call, "text/csv")) {
+        return download::csv("differences", filter.csv(state.clone())).await;
+    }
+    let differences = page.into_iter().map(|row| DifferenceBody::of(&state, row)).collect();
+    Ok(response::found(&DifferencePage { differences, total: all.len(), next_cursor }))
+}
+
+/// Get a difference.
+#[utoipa::path(
+    get, path = "/v1/differences/{id}", tag = "accounting", operation_id = "show_difference",
+    params(("id" = String, Path, description = "The difference", example = "D20260101120000000-44-00001")),
+    responses((status = 200, description = "The difference", body = DifferenceBody<'_>)),
+)]
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (id, _): (DifferenceId, _) = (call.id()?, call.query(&[])?);
+    if let Some(elsewhere) = api.elsewhere(id.province()) {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let state = rows::newest(&api).await?;
+    let row = state.difference(id).ok_or_else(|| Problem::not_found(Refusal::DifferenceNotFound))?;
+    Ok(response::found(&DifferenceBody::of(&state, row)))
+}

@@ -1,0 +1,15 @@
+//! Balancing (平账, accounting 4): differences, the items of `suspense`, and the adjustments that end them.
+
+use crate::access::Route;
+
+mod adjustments;
+mod difference_files;
+mod differences;
+mod suspense;
+
+pub(super) fn routes() -> Vec<Route> {
+    [differences::routes(), difference_files::routes(), adjustments::routes(), suspense::routes()]
+        .into_iter()
+        .flatten()
+        .collect()
+}

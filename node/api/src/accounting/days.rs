@@ -1,0 +1,235 @@
+//! Accounting days with their checks and certificates (accounting 6.2, 6.4).
+
+use axum::extract::State;
+use axum::http::header::CONTENT_TYPE;
+use axum::response::IntoResponse;
+use mpss_core::accounting::journal::{self, JournalError};
+use mpss_core::request_error::RequestError;
+use mpss_domain::accounting::certificate_stream;
+use mpss_domain::accounting::days::{Check, Day, DayStatus};
+use mpss_domain::state::journal::JournalBody;
+use mpss_domain::{BusinessDay, Refusal};
+use mpss_http::{EdgeCode, Problem, response};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::positions::PairBody;
+use crate::access::{Route, route};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(list, DayRead), route!(show, DayRead), route!(certificate, DayRead)]
+}
+
+/// Where a day stands.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = AccountingDayHead)]
+struct HeadBody {
+    /// The date in China.
+    #[schema(example = "2026-11-23")]
+    day: String,
+    /// `open`, `cut`, `checked`, `netted` or `certified`. A day whose check fails stays `cut`.
+    #[schema(example = "certified")]
+    status: &'static str,
+    /// Its first log entry.
+    first_index: u64,
+    /// Its last one, so far when it is open; below the first for a day without any.
+    last_index: u64,
+    /// K1 to K9; none before it was checked.
+    checks: Vec<CheckBody>,
+    /// SHA-256 of its certificate's payload, in hex.
+    certificate_sha256: Option<String>,
+}
+
+/// One of the checks at the cut.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = DayCheck)]
+struct CheckBody {
+    /// `K1`, `K2`, `K3`, `K4`, `K5`, `K6`, `K7`, `K8` or `K9`.
+    #[schema(example = "K1")]
+    id: String,
+    /// True when it holds for every account.
+    ok: bool,
+    /// The figure by the books; of the first account that fails, if any does. K8 counts records, K9 what is overdue.
+    #[schema(value_type = i64)]
+    books_fen: i128,
+    /// The figure that it is compared with.
+    #[schema(value_type = i64)]
+    other_fen: i128,
+    /// What fails, or what is in flight; may be empty.
+    detail: String,
+}
+
+/// An accounting day.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = AccountingDay)]
+struct DayBody {
+    #[serde(flatten)]
+    head: HeadBody,
+    /// The trial balance at the cut, or now; kept for 40 days.
+    accounts: Vec<AccountBody>,
+    /// The positions with other provinces that were posted with it.
+    positions: Vec<PairBody>,
+    /// Provinces whose part comes with a later day.
+    deferred: Vec<String>,
+    /// Events that this province and an asked one did not both have; the first thousand.
+    disagreements: Vec<DisagreementBody>,
+}
+
+/// One account at a cut.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = DayAccount)]
+struct AccountBody {
+    /// Its name in the trial balance.
+    #[schema(example = "due_to:51")]
+    account: String,
+    /// Debit turnover since the beginning.
+    #[schema(value_type = i64)]
+    debit_fen: i128,
+    /// Credit turnover since the beginning.
+    #[schema(value_type = i64)]
+    credit_fen: i128,
+    /// Debit less credit.
+    #[schema(value_type = i64)]
+    balance_fen: i128,
+}
+
+/// An event on which two provinces have disagreed.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = DayDisagreement)]
+struct DisagreementBody {
+    /// The asked province.
+    #[schema(example = "51")]
+    province: String,
+    /// Who had it, its kind, id and amount, and what was done about it.
+    detail: String,
+}
+
+/// The days that are kept.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = AccountingDays)]
+struct DaysBody {
+    /// The open day, then the last 400, the newest first; none before state version 8.
+    days: Vec<HeadBody>,
+}
+
+impl HeadBody {
+    fn of(row: &Day) -> Self {
+        let check = |check: &Check| CheckBody {
+            id: format!("K{}", check.number),
+            ok: check.ok,
+            books_fen: check.books,
+            other_fen: check.other,
+            detail: check.detail.clone(),
+        };
+        Self {
+            day: row.cut.day.to_string(),
+            status: row.status.name(),
+            first_index: row.cut.entries.0,
+            last_index: row.cut.entries.1,
+            checks: row.report.iter().flat_map(|report| &report.checks).map(check).collect(),
+            certificate_sha256: row.certificate.map(hex::encode),
+        }
+    }
+
+    fn open(state: &mpss_domain::State) -> Self {
+        Self {
+            day: state.open_day().to_string(),
+            status: DayStatus::Open.name(),
+            first_index: state.open_day_first_entry(),
+            last_index: state.index(),
+            checks: Vec::new(),
+            certificate_sha256: None,
+        }
+    }
+}
+
+/// List accounting days.
+#[utoipa::path(
+    get, path = "/v1/accounting/days", tag = "accounting", operation_id = "list_accounting_days",
+    responses((status = 200, description = "The days", body = DaysBody)),
+)]
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let state = view(&api, &call).await?;
+    let mut days: Vec<_> = state.days().map(HeadBody::of).chain([HeadBody::open(&state)]).collect();
+    days.reverse();
+    Ok(response::found(&DaysBody { days }))
+}
+
+/// Get an accounting day.
+///
+/// Of the province whose node is asked. A day that has not begun is refused as `day_open`.
+#[utoipa::path(
+    get, path = "/v1/accounting/days/{day}", tag = "accounting", operation_id = "show_accounting_day",
+    params(("day" = String, Path, format = Date, description = "The date in China", example = "2026-11-23")),
+    responses((status = 200, description = "The day", body = DayBody)),
+)]
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (day, state) = (day_in_path(&call)?, view(&api, &call).await?);
+    let row = state.day(day);
+    let head = if day == state.open_day() { Some(HeadBody::open(&state)) } else { row.map(HeadBody::of) };
+    let head = head.ok_or_else(|| not_there(&state, day, "no such day is kept"))?;
+    let accounts = state.books_at(day).unwrap_or_default().into_iter().map(|line| AccountBody {
+        account: line.name,
+        debit_fen: line.debit,
+        credit_fen: line.credit,
+        balance_fen: line.debit - line.credit,
+    });
+    let disagreements = row.iter().flat_map(|row| &row.disagreements);
+    Ok(response::found(&DayBody {
+        head,
+        accounts: accounts.collect(),
+        positions: row.iter().flat_map(|row| &row.positions).map(PairBody::of).collect(),
+        deferred: row.iter().flat_map(|row| &row.deferred).map(ToString::to_string).collect(),
+        disagreements: disagreements
+            .map(|(peer, detail)| DisagreementBody { province: peer.to_string(), detail: detail.clone() })
+            .collect(),
+    }))
+}
+
+/// Get the certificate of a day.
+///
+/// A JWS (RFC 7515) in its general JSON serialisation, signed with `EdDSA` by the key that `GET /v1/keys` shows and countersigned by
+/// the national platform; the same bytes for ever. 404 until the day is certified. `mpss verify-close` checks it offline.
+#[utoipa::path(
+    get, path = "/v1/accounting/days/{day}/certificate", tag = "accounting", operation_id = "show_day_certificate",
+    params(("day" = String, Path, format = Date, description = "The date in China", example = "2026-11-23")),
+    responses((status = 200, description = "The JWS", body = Object, content_type = "application/json")),
+)]
+async fn certificate(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (day, state) = (day_in_path(&call)?, view(&api, &call).await?);
+    let is_certified = state.day(day).is_some_and(|row| row.status == DayStatus::Certified);
+    let found = journal::read(&api.context, move |history| {
+        let mut found = None;
+        let read = journal::each_record(history, certificate_stream(day), 1..=1, |record| found = Some(record.body));
+        match read {
+            // The journal has certificates for longer than the state has days; only one that the state knows of is waited for.
+            Err(JournalError::NotYet(_)) if !is_certified => Ok(None),
+            read => read.map(|()| found),
+        }
+    });
+    match found.await? {
+        Some(JournalBody::DayCertified(_, jws)) => Ok(([(CONTENT_TYPE, "application/json")], jws).into_response()),
+        _ => Err(not_there(&state, day, "the day is not certified")),
+    }
+}
+
+/// The state, with everything that was acknowledged.
+pub(super) async fn view(api: &ApiState, call: &ApiRequest) -> Result<mpss_domain::State, Problem> {
+    call.query(&[])?;
+    Ok(api.context.replica.read_linearizable(mpss_domain::State::clone).await.map_err(RequestError::from)?)
+}
+
+pub(super) fn day_in_path(call: &ApiRequest) -> Result<BusinessDay, Problem> {
+    call.param("day").parse().map_err(|_| Problem::field(EdgeCode::InvalidTime, "day", "a date such as 2026-11-23"))
+}
+
+/// `day_open` for a day that is not cut yet, else 404.
+pub(super) fn not_there(state: &mpss_domain::State, day: BusinessDay, why: &'static str) -> Problem {
+    if day >= state.open_day() {
+        Problem::refused(Refusal::DayOpen)
+    } else {
+        Problem::detailed(EdgeCode::UnknownRoute, why)
+    }
+}

@@ -1,0 +1,39 @@
+//! The doors of accounting (accounting 7.2).
+
+use crate::access::Route;
+
+mod alarms;
+mod balancing;
+mod cdrs;
+mod checker;
+mod custody;
+mod days;
+mod download;
+mod lines;
+mod positions;
+mod reconciliations;
+mod reports;
+mod rows;
+mod settlements;
+mod terms;
+pub(crate) mod uploads;
+
+/// Routes of every module, in the order of the OpenAPI document.
+const MODULES: &[fn() -> Vec<Route>] = &[
+    cdrs::routes,
+    uploads::routes,
+    reconciliations::routes,
+    lines::routes,
+    alarms::routes,
+    terms::routes,
+    balancing::routes,
+    settlements::routes,
+    reports::routes,
+    days::routes,
+    positions::routes,
+    custody::routes,
+];
+
+pub(super) fn routes() -> Vec<Route> {
+    MODULES.iter().flat_map(|module| module()).collect()
+}

@@ -1,0 +1,134 @@
+//! Net positions between provinces (省际清算, accounting 6.3).
+
+use std::collections::BTreeSet;
+
+use axum::extract::State;
+use mpss_domain::accounting::days::{DayStatus, Netting, Position};
+use mpss_domain::{BusinessDay, ProvinceId};
+use mpss_http::response;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::days::{day_in_path, not_there, view};
+use crate::access::{Route, route};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(show, DayRead)]
+}
+
+/// What two provinces owe each other.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = PositionPair)]
+pub(super) struct PairBody {
+    /// The province with the lower code.
+    #[schema(example = "44")]
+    one: String,
+    /// The other.
+    #[schema(example = "51")]
+    other: String,
+    /// What the one owes the other.
+    one_owes_fen: i64,
+    /// The reverse.
+    other_owes_fen: i64,
+    /// The first day that it covers: an earlier one after a province was down.
+    #[schema(example = "2026-11-23")]
+    from_day: String,
+}
+
+impl PairBody {
+    pub(super) fn of(pair: &Position) -> Self {
+        Self {
+            one: pair.one.to_string(),
+            other: pair.other.to_string(),
+            one_owes_fen: pair.one_owes.as_fen(),
+            other_owes_fen: pair.other_owes.as_fen(),
+            from_day: pair.from_day.to_string(),
+        }
+    }
+}
+
+/// A province's net over the pairs.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = PositionNet)]
+struct NetBody {
+    /// Its code.
+    #[schema(example = "44")]
+    province: String,
+    /// What it is owed; negative when it owes.
+    net_fen: i64,
+}
+
+/// The positions of a day.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = Positions)]
+struct PositionsBody {
+    /// The date in China.
+    #[schema(example = "2026-11-23")]
+    day: String,
+    /// False while a province shows the sums of its own lines.
+    netted: bool,
+    /// Pairs that had lines.
+    pairs: Vec<PairBody>,
+    /// The net of each province.
+    nets: Vec<NetBody>,
+    /// Sum of the nets: 0.
+    sum_fen: i64,
+    /// Provinces whose part comes with a later day.
+    absent: Vec<String>,
+    /// Pairs whose lines disagree; both are held back.
+    differing: Vec<Vec<String>>,
+}
+
+/// Get the positions of a day.
+///
+/// The national platform shows its netting, and 404 until there is one. A province shows its own pairs, also before they are netted.
+#[utoipa::path(
+    get, path = "/v1/positions/{day}", tag = "accounting", operation_id = "show_positions",
+    params(("day" = String, Path, format = Date, description = "The date in China", example = "2026-11-23")),
+    responses((status = 200, description = "The positions", body = PositionsBody)),
+)]
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (day, state) = (day_in_path(&call)?, view(&api, &call).await?);
+    let (netting, netted) = if api.here().is_national() {
+        (state.netting(day).cloned().ok_or_else(|| not_there(&state, day, "the day is not netted"))?, true)
+    } else {
+        own_pairs(&state, day).ok_or_else(|| not_there(&state, day, "no such day is kept"))?
+    };
+    let nets = netting.nets().into_iter();
+    let nets: Vec<_> =
+        nets.map(|(province, net)| NetBody { province: province.to_string(), net_fen: net.as_fen() }).collect();
+    Ok(response::found(&PositionsBody {
+        day: day.to_string(),
+        netted,
+        pairs: netting.pairs.iter().map(PairBody::of).collect(),
+        sum_fen: nets.iter().map(|net| net.net_fen).sum(),
+        nets,
+        absent: netting.absent.iter().map(ToString::to_string).collect(),
+        differing: netting.differing.iter().map(|(one, other)| vec![one.to_string(), other.to_string()]).collect(),
+    }))
+}
+
+/// A province's view of a day, and whether it is posted.
+fn own_pairs(state: &mpss_domain::State, day: BusinessDay) -> Option<(Netting, bool)> {
+    let here = state.province();
+    let posted = state.day(day).filter(|row| row.status >= DayStatus::Netted);
+    let (pairs, absent) = match posted {
+        Some(row) => (row.positions.clone(), row.deferred.clone()),
+        None if state.day(day).is_none() && day != state.open_day() => return None,
+        None => {
+            let unposted = state.pair_days().filter(|(_, of, _)| *of == day).map(|(peer, _, sums)| {
+                let (one_owes, other_owes) =
+                    if here < peer { (sums.due_to, sums.due_from) } else { (sums.due_from, sums.due_to) };
+                Position { one: here.min(peer), other: here.max(peer), one_owes, other_owes, from_day: day }
+            });
+            (unposted.collect(), Vec::new())
+        }
+    };
+    let netted: BTreeSet<ProvinceId> = pairs.iter().flat_map(|pair| [pair.one, pair.other]).chain([here]).collect();
+    Some((
+        Netting { day, pairs, netted: netted.into_iter().collect(), absent, differing: Vec::new() },
+        posted.is_some(),
+    ))
+}

@@ -1,0 +1,219 @@
+//! Runs of reconciliation (对账批次, accounting 3.4): what a counterparty's file of a day has come to.
+
+use std::collections::BTreeMap;
+
+use axum::extract::State;
+use mpss_core::accounting::desk::Phase;
+use mpss_core::request_error::RequestError;
+use mpss_core::wait_for_state::wait_for_state;
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::reconciliation::{Run, RunStatus};
+use mpss_domain::base::ids::RunId;
+use mpss_domain::{Money, Refusal, State as ProvinceState};
+use mpss_http::prefer::wait_preferred;
+use mpss_http::validation::field;
+use mpss_http::{Problem, response};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::uploads::day_of;
+use crate::access::{Route, route};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+use crate::orders::preference_applied;
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(list, AccountingRead), route!(show, AccountingRead)]
+}
+
+/// Runs on a page: as a rule, and at most.
+const PAGE: (usize, usize) = (200, 1_000);
+
+/// A page of runs.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = ReconciliationPage)]
+struct PageBody {
+    /// The oldest first.
+    runs: Vec<RunBody>,
+    /// What to give as `after` for the next page; null on the last.
+    next_after: Option<String>,
+}
+
+/// The reconciliation of one counterparty and one day.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = Reconciliation)]
+struct RunBody {
+    /// Run id.
+    #[schema(example = "X20261124020000000-44-00001")]
+    run_id: String,
+    /// Whose file it is about.
+    #[schema(example = "bank")]
+    counterparty: String,
+    /// The day of the file.
+    #[schema(format = Date)]
+    day: String,
+    /// The version of the file in force; 0 before the first.
+    version: usize,
+    /// `waiting_for_file`, `reading`, `matching`, `matched`, `differs` or `closed`.
+    #[schema(example = "matched")]
+    status: &'static str,
+    /// The file in force; null before the first.
+    file: Option<FileBody>,
+    /// Lines of every class, by the newest complete result.
+    #[schema(value_type = BTreeMap<String, u64>)]
+    counts: BTreeMap<&'static str, u64>,
+    /// Their amounts, in fen.
+    #[schema(value_type = BTreeMap<String, i64>)]
+    sums_fen: BTreeMap<&'static str, i64>,
+    /// How far the matching is.
+    progress: ProgressBody,
+    /// True when differences of this run were parked in suspense.
+    posted: bool,
+    /// What its differences hold in suspense now, in fen; positive in credit.
+    parked_fen: i64,
+    /// True when it was matched without an agreement: nothing is posted.
+    no_agreement: bool,
+    /// True when so much differs that file or layout are most likely the wrong ones: nothing is posted.
+    too_many_differences: bool,
+}
+
+/// A counterparty's file that was taken.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = ReconciliationFile)]
+struct FileBody {
+    /// SHA-256 of its bytes, in hex.
+    sha256: String,
+    /// Number of its lines, without the total.
+    lines: u64,
+    /// Plain sum of its done lines, in fen.
+    sum_fen: i64,
+    /// The layout that it is read by.
+    layout: String,
+    /// Who has sent it; may be empty.
+    by: String,
+    /// When it was taken.
+    #[schema(format = DateTime)]
+    taken_at: String,
+}
+
+/// How far the matching is.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = ReconciliationProgress)]
+struct ProgressBody {
+    /// `waiting` for the file or its turn, `reading` our lines, `matching` theirs, `recording` the result, or `done`.
+    #[schema(example = "done")]
+    phase: &'static str,
+    /// Lines, or parts of the result, that are done in this phase.
+    done: u64,
+    /// How many there are.
+    of: u64,
+}
+
+impl RunBody {
+    fn of(api: &ApiState, state: &ProvinceState, run: &Run) -> Self {
+        let (status, lines) = (status_of(api, state, run), run.file().map_or(0, |file| file.lines));
+        let progress = match (api.context.desk.progress_of(run.id), status) {
+            (_, RunStatus::Matched | RunStatus::Differs | RunStatus::Closed) => {
+                ProgressBody { phase: "done", done: lines, of: lines }
+            }
+            (Some(progress), _) => ProgressBody { phase: progress.phase.name(), done: progress.done, of: progress.of },
+            (None, _) => ProgressBody { phase: "waiting", done: 0, of: lines },
+        };
+        let (counts, result) = (state.run_counts(run), run.result.as_deref());
+        Self {
+            run_id: run.id.to_string(),
+            counterparty: run.counterparty.to_string(),
+            day: run.day.to_string(),
+            version: run.files.len(),
+            status: status.name(),
+            file: run.files.last().map(|(file, at)| FileBody {
+                sha256: hex::encode(file.sha256),
+                lines: file.lines,
+                sum_fen: file.sum.as_fen(),
+                layout: file.layout.to_string(),
+                by: file.by.clone(),
+                taken_at: at.to_string(),
+            }),
+            counts: counts.iter().map(|(class, count)| (class.name(), count.lines)).collect(),
+            sums_fen: counts.iter().map(|(class, count)| (class.name(), count.sum.as_fen())).collect(),
+            progress,
+            posted: state.differences_of(run.id).any(|row| row.parked != Money::ZERO),
+            parked_fen: state.differences_of(run.id).map(|row| row.item).sum::<Money>().as_fen(),
+            no_agreement: result.is_some_and(|result| result.no_agreement),
+            too_many_differences: result.is_some_and(|result| result.flooded),
+        }
+    }
+}
+
+fn status_of(api: &ApiState, state: &ProvinceState, run: &Run) -> RunStatus {
+    let is_read = || api.context.desk.progress_of(run.id).is_some_and(|progress| progress.phase == Phase::Reading);
+    match state.run_status(run) {
+        RunStatus::Matching if is_read() => RunStatus::Reading,
+        status => status,
+    }
+}
+
+/// List runs of reconciliation (对账批次).
+#[utoipa::path(
+    get, path = "/v1/reconciliations", tag = "accounting", operation_id = "list_reconciliations",
+    params(
+        ("day" = Option<String>, Query, format = Date, description = "Only of this day", example = "2026-11-23"),
+        ("counterparty" = Option<String>, Query, description = "Only of this counterparty, such as `bank`", example = "bank"),
+        ("status" = Option<String>, Query, description = "`waiting_for_file`, `reading`, `matching`, `matched`, `differs` or `closed`", example = "differs"),
+        ("after" = Option<String>, Query, description = "Only behind this run", example = "X20261124020000000-44-00001"),
+        ("limit" = Option<u64>, Query, description = "Runs at most, 1 to 1000; 200 when not given"),
+    ),
+    responses((status = 200, description = "A page", body = PageBody)),
+)]
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let query = call.query(&["day", "counterparty", "status", "after", "limit"])?;
+    let day = query.get("day").map(day_of).transpose()?;
+    let party: Option<Counterparty> =
+        query.get("counterparty").map(|text| field::id("counterparty", text)).transpose()?;
+    let words: Vec<_> = RunStatus::ALL.iter().map(|status| (status.name(), *status)).collect();
+    let status = query.get("status").map(|word| field::choice("status", word, &words)).transpose()?;
+    let after: Option<RunId> = query.get("after").map(|text| field::id("after", text)).transpose()?;
+    let limit = query.limit("limit", PAGE.0, PAGE.1)?;
+
+    // A copy, so that `apply` does not wait for the walk.
+    let state = api.context.replica.read_linearizable(ProvinceState::clone).await.map_err(RequestError::from)?;
+    let mut found = state.runs().filter(|run| {
+        after < Some(run.id)
+            && day.is_none_or(|day| day == run.day)
+            && party.as_ref().is_none_or(|party| *party == run.counterparty)
+            && status.is_none_or(|status| status == status_of(&api, &state, run))
+    });
+    let runs: Vec<_> = found.by_ref().take(limit).map(|run| RunBody::of(&api, &state, run)).collect();
+    let next_after = found.next().and(runs.last()).map(|run| run.run_id.clone());
+    Ok(response::found(&PageBody { runs, next_after }))
+}
+
+/// Get a run of reconciliation.
+#[utoipa::path(
+    get, path = "/v1/reconciliations/{run_id}", tag = "accounting", operation_id = "show_reconciliation",
+    params(
+        ("run_id" = String, Path, description = "Run id", example = "X20261124020000000-44-00001"),
+        ("Prefer" = Option<String>, Header, description = "`wait=N`: wait up to N seconds (60 at most) until no run of its counterparty is to be matched"),
+    ),
+    responses((status = 200, description = "The run", body = RunBody)),
+)]
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    call.query(&[])?;
+    let (id, context): (RunId, _) = (field::id("run_id", call.param("run_id"))?, &api.context);
+    let missing = || Problem::refused(Refusal::RunNotFound).of_path();
+    let party = context.replica.read_linearizable(|state| Some(state.run(id)?.counterparty.clone())).await;
+    let party = party.map_err(RequestError::from)?.ok_or_else(missing)?;
+    let wait = wait_preferred(call.headers()).and_then(|wait| Some((wait, api.waits.enter()?)));
+    if let Some((wait, _)) = wait {
+        // One file changes the results of its neighbours, which are matched again after it.
+        wait_for_state(context, wait, |state| state.runs_of(&party).all(|run| !state.is_to_match(run)).then_some(()))
+            .await;
+    }
+    let state = context.replica.read(ProvinceState::clone);
+    let run = state.run(id).ok_or_else(missing)?;
+    let mut response = response::found(&RunBody::of(&api, &state, run));
+    if let Some((wait, _)) = wait {
+        preference_applied(&mut response, wait);
+    }
+    Ok(response)
+}

@@ -1,0 +1,266 @@
+//! Settlements (结算单, accounting 5.5): drawn, approved by a second person, shown; statements and payouts have files of
+//! their own.
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use mpss_core::caller::CallerRequest;
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::settlement::{Settlement, SettlementStatus};
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::command::{DecideSettlement, Settle};
+use mpss_domain::{Outcome, Refusal, Reply, SettlementId, State as ProvinceState, Verb};
+use mpss_http::query::Query;
+use mpss_http::validation::field;
+use mpss_http::{Problem, response};
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+use super::checker::DecisionAsk;
+use super::rows;
+use crate::access::{Route, route};
+use crate::accounts::unexpected;
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+mod payouts;
+mod sp_api;
+mod statements;
+
+pub(super) fn routes() -> Vec<Route> {
+    let own = vec![
+        route!(make, SettlementMake),
+        route!(list, AccountingRead),
+        route!(show, AccountingRead | SpOwn),
+        route!(decide, SettlementApprove),
+    ];
+    [own, statements::routes(), payouts::routes(), sp_api::routes()].into_iter().flatten().collect()
+}
+
+/// A settlement. For an SP: sales − back − fees + carried in − reserve = payout + carried.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = Settlement)]
+struct SettlementBody {
+    /// Its id.
+    #[schema(example = "N20260101120000000-44-00001")]
+    settlement_id: String,
+    /// With whom.
+    #[schema(example = "sp:S20260101120000000-44-00001")]
+    counterparty: String,
+    /// Of a `period`, or the return of a `reserve`.
+    #[schema(example = "period")]
+    kind: &'static str,
+    /// Its first day.
+    #[schema(format = Date, example = "2026-11-23")]
+    from_day: String,
+    /// Its last day.
+    #[schema(format = Date, example = "2026-11-23")]
+    upto_day: String,
+    /// `drawn` while it waits for a second person, `approved`, `instructed`, `paid`, `returned` or `rejected`.
+    #[schema(example = "approved")]
+    status: &'static str,
+    /// What was sold, taken or paid in.
+    #[schema(example = 15030)]
+    sales_fen: i64,
+    /// What was reversed or refunded.
+    #[schema(example = 1000)]
+    back_fen: i64,
+    /// Our fees less those given back; of others than SPs, theirs.
+    #[schema(example = 85)]
+    fees_fen: i64,
+    /// From earlier settlements, parkings and adjustments; positive when we owe it.
+    #[schema(example = 0)]
+    carried_in_fen: i64,
+    /// Put into the reserve; negative when it is taken from there.
+    #[schema(example = 702)]
+    reserve_fen: i64,
+    /// Left for the next settlement: negative as a debt, positive when it is below the minimum of a payout.
+    #[schema(example = 0)]
+    carried_fen: i64,
+    /// The debt that is carried; never negative.
+    #[schema(example = 0)]
+    debt_fen: i64,
+    /// To be paid by us.
+    #[schema(example = 13243)]
+    payout_fen: i64,
+    /// To be paid by them.
+    #[schema(example = 0)]
+    expected_fen: i64,
+    /// The day on which that is due.
+    #[schema(format = Date, example = "2026-11-24")]
+    due_on: String,
+    /// The day on which it was paid.
+    #[schema(format = Date)]
+    paid_on: Option<String>,
+    /// Reference of its newest payout: 16 digits.
+    #[schema(example = "4426112400000001")]
+    payout_reference: Option<String>,
+    /// Its maker; empty for the return of a reserve. An SP is not told.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    by: Option<String>,
+    /// Its second person; empty without one. An SP is not told.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    decided_by: Option<String>,
+}
+
+impl SettlementBody {
+    /// As the caller of `call` may see it.
+    fn of(call: &ApiRequest, row: &Settlement) -> Self {
+        let is_sp = call.sp().is_ok() || call.caller.rights().is_some_and(|rights| rights.sp.is_some());
+        Self {
+            settlement_id: row.id.to_string(),
+            counterparty: row.counterparty.to_string(),
+            kind: row.kind.name(),
+            from_day: row.from_day.to_string(),
+            upto_day: row.upto_day.to_string(),
+            status: row.status.name(),
+            sales_fen: row.sums.sales.as_fen(),
+            back_fen: row.sums.back.as_fen(),
+            fees_fen: row.sums.fees.as_fen(),
+            carried_in_fen: row.carried_in.as_fen(),
+            reserve_fen: row.reserve.as_fen(),
+            carried_fen: row.carried.as_fen(),
+            debt_fen: (-row.carried.as_fen()).max(0),
+            payout_fen: row.payout.as_fen(),
+            expected_fen: row.expected.as_fen(),
+            due_on: row.due_on.to_string(),
+            paid_on: row.paid_on.map(|day| day.to_string()),
+            payout_reference: row.payout_reference.map(|reference| format!("{reference:016}")),
+            by: (!is_sp).then(|| row.by.clone()),
+            decided_by: (!is_sp).then(|| row.decided_by.clone()),
+        }
+    }
+
+    /// As it was in `status`, before any payout: a repeated request gets the first answer.
+    fn before_payout(self, status: SettlementStatus) -> Self {
+        Self { status: status.name(), paid_on: None, payout_reference: None, ..self }
+    }
+}
+
+/// Proposes `verb`, and gives the settlement that it came to.
+async fn settled(api: &ApiState, request: CallerRequest, verb: Verb) -> Result<(Settlement, Reply), Problem> {
+    let reply = api.propose(request, verb).await?;
+    let Outcome::Settlement(id) = reply.outcome else { return Err(unexpected(&reply)) };
+    let row = rows::after(api, &reply).await?.settlement(id).cloned().ok_or_else(|| unexpected(&reply))?;
+    Ok((row, reply))
+}
+
+fn found(state: &ProvinceState, id: SettlementId) -> Result<&Settlement, Problem> {
+    state.settlement(id).ok_or_else(|| Problem::not_found(Refusal::SettlementNotFound))
+}
+
+/// What is to be settled.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = Settle)]
+struct SettleAsk {
+    /// With whom, such as sp:ID, agent:NAME, bank, ismp, recharge, upp or upp_accounts.
+    #[schema(example = "sp:S20260101120000000-44-00001")]
+    counterparty: String,
+    /// The last day; it must be cut. The first is the day after those that are settled.
+    #[schema(format = Date, example = "2026-11-23")]
+    upto_day: String,
+}
+
+/// Draw a settlement.
+///
+/// From the agreement's `approval_from_fen` on it waits for a second person.
+#[utoipa::path(
+    post, path = "/v1/settlements", tag = "accounting", operation_id = "make_settlement", request_body = SettleAsk,
+    responses((status = 201, description = "Drawn, or approved", body = SettlementBody)),
+)]
+async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (key, ask) = (call.key()?, call.json::<SettleAsk>()?);
+    let verb = Verb::Settle(Settle {
+        counterparty: field::id("counterparty", &ask.counterparty)?,
+        upto_day: rows::day("upto_day", &ask.upto_day)?,
+        by: call.staff_name()?,
+    });
+    let (mut row, reply) = settled(&api, call.request(key, &ask), verb).await?;
+    let waited = !std::mem::take(&mut row.decided_by).is_empty() || row.status == SettlementStatus::Drawn;
+    let status = if waited { SettlementStatus::Drawn } else { SettlementStatus::Approved };
+    let body = SettlementBody::of(&call, &row).before_payout(status);
+    Ok(response::created(&body, &reply, &format!("/v1/settlements/{}", row.id)))
+}
+
+/// A page of settlements.
+#[derive(Debug, Serialize, ToSchema)]
+struct SettlementPage {
+    /// The oldest first.
+    settlements: Vec<SettlementBody>,
+    /// Cursor of the next page; absent on the last one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next_cursor: Option<String>,
+}
+
+/// Which settlements are listed.
+#[derive(IntoParams)]
+#[into_params(parameter_in = Query)]
+#[expect(dead_code, reason = "describes what `page` reads")]
+struct Listing {
+    /// In this status only: `drawn`, `approved`, `instructed`, `paid`, `returned` or `rejected`
+    #[param(example = "approved")]
+    status: Option<String>,
+    /// `next_cursor` of the page before
+    #[param(example = "N20260101120000000-44-00001")]
+    cursor: Option<String>,
+    /// Settlements on the page, 1 to 5000; 1000 when not given
+    limit: Option<u32>,
+}
+
+async fn page(api: &ApiState, call: &ApiRequest, query: &Query, with: Option<Counterparty>) -> Answer {
+    let status = rows::chosen(query, "status", |name, word| {
+        rows::word(name, word, SettlementStatus::ALL, SettlementStatus::name)
+    })?;
+    let state = rows::newest(api).await?;
+    let all: Box<dyn Iterator<Item = &Settlement>> = match &with {
+        Some(with) => Box::new(state.settlements_of(with)),
+        None => Box::new(state.settlements()),
+    };
+    let wanted = all.filter(|row| status.is_none_or(|status| row.status == status));
+    let (page, next_cursor) = rows::page(query, wanted, |row| row.id)?;
+    let settlements = page.into_iter().map(|row| SettlementBody::of(call, row)).collect();
+    Ok(response::found(&SettlementPage { settlements, next_cursor }))
+}
+
+/// List settlements.
+#[utoipa::path(
+    get, path = "/v1/settlements", tag = "accounting", operation_id = "list_settlements",
+    params(("counterparty" = Option<String>, Query, description = "With this counterparty only", example = "bank"), Listing),
+    responses((status = 200, description = "A page", body = SettlementPage)),
+)]
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let query = call.query(&["counterparty", "status", "cursor", "limit"])?;
+    page(&api, &call, &query, rows::chosen(&query, "counterparty", field::id)?).await
+}
+
+/// Get a settlement.
+#[utoipa::path(
+    get, path = "/v1/settlements/{id}", tag = "accounting", operation_id = "show_settlement",
+    params(("id" = String, Path, description = "The settlement", example = "N20260101120000000-44-00001")),
+    responses((status = 200, description = "The settlement", body = SettlementBody)),
+)]
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (id, _): (SettlementId, _) = (call.id()?, call.query(&[])?);
+    if let Some(elsewhere) = api.elsewhere(id.province()) {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    Ok(response::found(&SettlementBody::of(&call, found(&rows::newest(&api).await?, id)?)))
+}
+
+/// Approve or reject a settlement.
+#[utoipa::path(
+    post, path = "/v1/settlements/{id}/decision", tag = "accounting", operation_id = "decide_settlement",
+    params(("id" = String, Path, description = "The settlement", example = "N20260101120000000-44-00001")),
+    request_body = DecisionAsk, responses((status = 200, description = "Decided", body = SettlementBody)),
+)]
+async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (key, settlement, ask): (_, SettlementId, DecisionAsk) = (call.key()?, call.id()?, call.json()?);
+    let (approved, by) = (ask.approves()?, call.staff_name()?);
+    if let Some(elsewhere) = api.elsewhere(settlement.province()) {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let verb = Verb::DecideSettlement(DecideSettlement { settlement, approved, by });
+    let (row, reply) = settled(&api, call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
+    let status = if approved { SettlementStatus::Approved } else { SettlementStatus::Rejected };
+    Ok(response::changed(StatusCode::OK, &SettlementBody::of(&call, &row).before_payout(status), &reply))
+}

@@ -1,0 +1,203 @@
+//! Payouts (出款, accounting 5.6): the instruction to the bank, and the bank's word ahead of its statement.
+
+use axum::extract::State;
+use axum::http::header::{CACHE_CONTROL, ETAG};
+use axum::http::{HeaderName, HeaderValue, StatusCode};
+use mpss_core::accounting::payout_files;
+use mpss_domain::accounting::settlement::{PAYOUTS_MAX, PayoutFormat, SettlementStatus};
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::command::{InstructPayouts, RecordPayout};
+use mpss_domain::{Outcome, PayoutFileId, Refusal, Reply, SettlementId, State as ProvinceState, Verb};
+use mpss_http::validation::field;
+use mpss_http::{EdgeCode, Problem, response};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+use utoipa::ToSchema;
+
+use super::SettlementBody;
+use crate::access::{Route, route};
+use crate::accounting::{download, rows};
+use crate::accounts::unexpected;
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(instruct, PayoutRelease), route!(show, PayoutRelease), route!(record, PayoutRelease)]
+}
+
+/// The id of the file that is the body.
+const FILE_ID: HeaderName = HeaderName::from_static("mpss-payout-file-id");
+
+const FORMATS: [(&str, PayoutFormat); 3] = [
+    (PayoutFormat::Pain001.name(), PayoutFormat::Pain001),
+    ("pain.001", PayoutFormat::Pain001),
+    (PayoutFormat::Csv.name(), PayoutFormat::Csv),
+];
+
+/// Settlements to be paid by one file.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = InstructPayouts)]
+struct InstructAsk {
+    /// Approved settlements, or returned ones whose account was changed; those that pay nothing are passed over.
+    #[schema(min_items = 1, max_items = 1000, example = json!(["N20260101120000000-44-00001"]))]
+    settlement_ids: Vec<String>,
+    /// `pain.001.001.09` as when not given, `pain.001` for short, or `csv`.
+    #[schema(example = "csv")]
+    format: Option<String>,
+}
+
+/// An instruction to the bank, without its account numbers.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = PayoutFile)]
+struct FileBody<'a> {
+    /// Its id.
+    #[schema(example = "I20260101120000000-44-00001")]
+    payout_file_id: String,
+    /// `pain.001.001.09` or `csv`.
+    #[schema(example = "csv")]
+    format: &'static str,
+    /// SHA-256 of its bytes, as the log has it.
+    sha256: String,
+    /// Its payouts.
+    payouts: Vec<PayoutLine>,
+    /// Who has released it.
+    by: &'a str,
+    /// When.
+    #[schema(format = DateTime)]
+    at: String,
+}
+
+/// One transfer of an instruction.
+#[derive(Debug, Serialize, ToSchema)]
+struct PayoutLine {
+    /// The settlement that it pays.
+    #[schema(example = "N20260101120000000-44-00001")]
+    settlement_id: String,
+    /// 16 digits, which come back on the bank's statement.
+    #[schema(example = "4426112400000001")]
+    payout_reference: String,
+    /// Its amount.
+    amount_fen: i64,
+}
+
+/// The file, or what it is when the caller takes JSON only; `made` when this request has instructed it.
+async fn answer_with(
+    api: &ApiState,
+    call: &ApiRequest,
+    state: &ProvinceState,
+    id: PayoutFileId,
+    made: Option<&Reply>,
+) -> Answer {
+    let file = state.payout_file(id).ok_or_else(|| Problem::not_found(Refusal::SettlementNotFound))?;
+    let bytes = payout_files::render(&api.context, state, id).await.map_err(|error| match made {
+        // A 503 would say that nothing has happened.
+        Some(_) => {
+            Problem::detailed(EdgeCode::OutcomeUnknown, format!("{id} is instructed, and not rendered: {error}"))
+        }
+        None => Problem::from(error).of_path(),
+    })?;
+    let payouts = file.payouts.iter().filter_map(|reference| state.payout(*reference)).map(|payout| PayoutLine {
+        settlement_id: payout.settlement.to_string(),
+        payout_reference: format!("{:016}", payout.reference),
+        amount_fen: payout.amount.as_fen(),
+    });
+    let body = FileBody {
+        payout_file_id: id.to_string(),
+        format: file.format.name(),
+        sha256: hex::encode(Sha256::digest(&bytes)),
+        payouts: payouts.collect(),
+        by: &file.by,
+        at: file.at.to_string(),
+    };
+    let mut response = match made {
+        Some(reply) => response::created(&body, reply, &format!("/v1/payout-files/{id}")),
+        None => response::found(&body),
+    };
+    let header = |text: String| HeaderValue::try_from(text).expect("ids and digests are ASCII");
+    response.headers_mut().insert(FILE_ID, header(id.to_string()));
+    if download::accepts_only(call, "application/json") {
+        return Ok(response);
+    }
+    response.headers_mut().insert(ETAG, header(format!("\"{}\"", body.sha256)));
+    response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    let (media_type, ending) = match file.format {
+        PayoutFormat::Pain001 => ("application/xml", "xml"),
+        PayoutFormat::Csv => (download::CSV, "csv"),
+    };
+    Ok(download::as_file(response, media_type, &format!("{id}.{ending}"), bytes.into()))
+}
+
+/// Instruct payouts.
+///
+/// Answers with the file for the bank, its id in `Location` and `Mpss-Payout-File-Id`; with a description of it when only
+/// JSON is accepted. From here on the settlements count as sent.
+#[utoipa::path(
+    post, path = "/v1/payout-files", tag = "accounting", operation_id = "instruct_payouts", request_body = InstructAsk,
+    responses((status = 201, description = "Instructed", content((FileBody<'_> = "application/json"), (String = "application/xml"), (String = "text/csv")))),
+)]
+async fn instruct(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (key, ask) = (call.key()?, call.json::<InstructAsk>()?);
+    field::within("settlement_ids", ask.settlement_ids.len(), 1..=PAYOUTS_MAX)?;
+    let verb = Verb::InstructPayouts(InstructPayouts {
+        settlements: ask.settlement_ids.iter().map(|id| field::id("settlement_ids", id)).collect::<Result<_, _>>()?,
+        format: ask
+            .format
+            .as_deref()
+            .map_or(Ok(PayoutFormat::Pain001), |word| field::choice("format", word, &FORMATS))?,
+        by: call.staff_name()?,
+    });
+    // Nothing is marked as sent by a node that could not write the file.
+    api.pin_safe()?;
+    let reply = api.propose(call.request(key, &ask), verb).await?;
+    let Outcome::PayoutFile(id) = reply.outcome else { return Err(unexpected(&reply)) };
+    answer_with(&api, &call, &rows::after(&api, &reply).await?, id, Some(&reply)).await
+}
+
+/// Get an instruction to the bank.
+///
+/// The same bytes from any node; a description of it when only JSON is accepted.
+#[utoipa::path(
+    get, path = "/v1/payout-files/{id}", tag = "accounting", operation_id = "show_payout_file",
+    params(("id" = String, Path, description = "The instruction", example = "I20260101120000000-44-00001")),
+    responses((status = 200, description = "The file", content((FileBody<'_> = "application/json"), (String = "application/xml"), (String = "text/csv")))),
+)]
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    // Never passed on: account numbers do not travel between provinces.
+    let (id, _) = (call.id()?, call.query(&[])?);
+    answer_with(&api, &call, &rows::newest(&api).await?, id, None).await
+}
+
+/// What the bank has said of a payout.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = RecordPayout)]
+struct ResultAsk {
+    /// `paid` or `returned`.
+    #[schema(example = "paid")]
+    result: String,
+}
+
+/// Record the bank's word on a payout.
+///
+/// Ahead of the custody statement, which records it by itself.
+#[utoipa::path(
+    post, path = "/v1/settlements/{id}/payout", tag = "accounting", operation_id = "record_payout",
+    params(("id" = String, Path, description = "The settlement", example = "N20260101120000000-44-00001")),
+    request_body = ResultAsk, responses((status = 200, description = "Recorded", body = SettlementBody)),
+)]
+async fn record(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (key, settlement, ask): (_, SettlementId, ResultAsk) = (call.key()?, call.id()?, call.json()?);
+    let results = [SettlementStatus::Paid, SettlementStatus::Returned];
+    let (status, by) = (rows::word("result", &ask.result, &results, SettlementStatus::name)?, call.staff_name()?);
+    if let Some(elsewhere) = api.elsewhere(settlement.province()) {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let verb = Verb::RecordPayout(RecordPayout { settlement, paid: status == SettlementStatus::Paid, by });
+    let (row, reply) = super::settled(&api, call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
+    Ok(response::changed(
+        StatusCode::OK,
+        &SettlementBody { status: status.name(), ..SettlementBody::of(&call, &row) },
+        &reply,
+    ))
+}

@@ -1,0 +1,52 @@
+//! An SP's own settlements and statements, at its signed door (accounting 5.5).
+
+use axum::extract::State;
+use mpss_domain::accounting::Counterparty;
+
+use super::{Listing, SettlementPage, statements};
+use crate::access::credential::Credential;
+use crate::access::{Route, route};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(list, Credential::Sp), route!(show, Credential::Sp), route!(show_day, Credential::Sp)]
+}
+
+/// List the SP's settlements.
+///
+/// Signed.
+#[utoipa::path(
+    get, path = "/v1/sp/settlements", tag = "sp", operation_id = "sp_list_settlements", params(Listing),
+    responses((status = 200, description = "A page", body = SettlementPage)),
+)]
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let with = Counterparty::Sp(call.sp()?);
+    super::page(&api, &call, &call.query(&["status", "cursor", "limit"])?, Some(with)).await
+}
+
+/// Get the statement of a settlement of the SP.
+///
+/// Signed. The column `net_fen` sums to the payout, which is the last line.
+#[utoipa::path(
+    get, path = "/v1/sp/settlements/{id}/statement", tag = "sp", operation_id = "sp_show_settlement_statement",
+    params(("id" = String, Path, description = "The settlement", example = "N20260101120000000-44-00001")),
+    responses((status = 200, description = "The statement", body = String, content_type = "text/csv")),
+)]
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (sp, _) = (call.sp()?, call.query(&[])?);
+    statements::of_settlement(&api, call.id()?, Some(sp)).await
+}
+
+/// Get the SP's statement of a day.
+///
+/// Signed. Refused with `day_open` until the day is cut.
+#[utoipa::path(
+    get, path = "/v1/sp/statements/{day}", tag = "sp", operation_id = "sp_show_day_statement",
+    params(("day" = String, Path, format = Date, description = "The accounting day, China time", example = "2026-11-23")),
+    responses((status = 200, description = "The statement", body = String, content_type = "text/csv")),
+)]
+async fn show_day(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (sp, _) = (call.sp()?, call.query(&[])?);
+    statements::of_day(&api, &call, sp).await
+}

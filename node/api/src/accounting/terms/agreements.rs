@@ -1,0 +1,258 @@
+//! Agreements with counterparties (accounting 4.1).
+
+use std::collections::BTreeMap;
+
+use axum::extract::State;
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::balancing::Way;
+use mpss_domain::accounting::reconciliation::Class;
+use mpss_domain::accounting::terms::{Agreement, Authority, Period, SettleTerms};
+use mpss_domain::{BusinessDay, Money, Refusal, State as ProvinceState, Verb};
+use mpss_http::validation::{field, text};
+use mpss_http::{Problem, response};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use utoipa::{IntoParams, ToSchema};
+
+use super::values::{self, Rate};
+use super::{ApprovalAsk, Terms, layouts};
+use crate::access::{Route, route};
+use crate::accounting::rows;
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        route!(list, AccountingRead),
+        route!(show, AccountingRead),
+        route!(set, AgreementMake),
+        route!(decide, AgreementApprove),
+    ]
+}
+
+/// 2020-01-01: a first agreement also covers the files of past days.
+const LONG_AGO: BusinessDay = BusinessDay(18_262);
+
+/// The counterparty that a path names.
+#[derive(IntoParams)]
+#[into_params(parameter_in = Path)]
+pub(super) struct With {
+    /// Such as bank, ismp, recharge, upp, upp_accounts, custody, sp:ID, agent:NAME, province:CODE; sp:* and agent:* are all
+    /// that have no agreement of their own
+    #[param(value_type = String, example = "bank")]
+    pub(super) counterparty: Counterparty,
+}
+
+impl With {
+    pub(super) fn of(call: &ApiRequest) -> Result<Self, Problem> {
+        Ok(Self { counterparty: field::id("counterparty", call.param("counterparty"))? })
+    }
+}
+
+/// The terms with a counterparty. What a change leaves out is as usual for that counterparty.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = Agreement, example = json!({"authority": "theirs", "their_cut": "23:00", "settle": {"delay_days": 1}}))]
+struct AgreementWire {
+    /// As in the path.
+    counterparty: Option<String>,
+    /// Must rise with each change; the next when not given.
+    #[schema(minimum = 0)]
+    version: Option<u64>,
+    /// First day that it counts for. When not given: today, and for a first version every day.
+    #[schema(format = Date)]
+    valid_from: Option<String>,
+    /// Whose books count: `theirs`, `ours` or `asked`.
+    #[schema(example = "theirs")]
+    authority: Option<String>,
+    /// Layout of their files.
+    #[schema(example = "canonical")]
+    layout: Option<String>,
+    /// When they cut their day, China time.
+    #[schema(pattern = "^([01][0-9]|2[0-3]):[0-5][0-9]$", example = "23:00")]
+    their_cut: Option<String>,
+    /// When their file is due on the next day; null when they need not send any.
+    #[serde(default, deserialize_with = "values::given", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, pattern = "^([01][0-9]|2[0-3]):[0-5][0-9]$", example = "10:00")]
+    file_due: Option<Option<String>>,
+    /// Further files that a line of ours waits for, 0 to 7.
+    wait_files: Option<u8>,
+    /// Amounts that differ by no more than this are matched.
+    tolerance_fen: Option<i64>,
+    /// With more than a hundred lines and more than this part differing, nothing is posted; 0 to 1000000.
+    differences_max_ppm: Option<u32>,
+    /// False leaves differences unposted even when the authority is theirs.
+    park: Option<bool>,
+    /// Ways that are taken without a person, by class of difference.
+    auto: Option<BTreeMap<String, String>>,
+    /// Largest item that is decided without a person.
+    auto_max_fen: Option<i64>,
+    /// From this amount on an adjustment or a settlement needs a second person.
+    approval_from_fen: Option<i64>,
+    /// Largest item that is written off without a person.
+    write_off_auto_fen: Option<i64>,
+    /// Days after which an item in suspense raises an alarm, 0 to 65535.
+    suspense_days: Option<u16>,
+    /// True when the contract pays an SP for a sale that it accepted too late.
+    pays_late_acceptance: Option<bool>,
+    /// Their name as a payer in the custody statement; empty matches by amount alone.
+    payer: Option<String>,
+    /// Their settlement.
+    settle: Option<SettleWire>,
+    /// In the answer to a change or a decision: `awaiting_approval`, `approved` or `rejected`.
+    status: Option<String>,
+    /// In those answers: the act of the change.
+    act_id: Option<String>,
+}
+
+/// How a counterparty is settled.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = SettlementTerms)]
+struct SettleWire {
+    /// `daily`, `weekly` or `monthly`.
+    #[schema(example = "daily")]
+    period: Option<String>,
+    /// The last day of a period: of the week from Monday on, or of the month; the very last when not given.
+    #[schema(maximum = 31)]
+    day: Option<u8>,
+    /// Working days from then to the payment.
+    #[schema(maximum = 366)]
+    delay_days: Option<u16>,
+    /// Part of an SP's net sales that is kept as a reserve.
+    reserve_ppm: Option<Rate>,
+    /// Days after which a part of the reserve returns.
+    #[schema(maximum = 65535)]
+    reserve_days: Option<u16>,
+    /// A smaller net is carried.
+    payout_min_fen: Option<i64>,
+    /// Days after which a debt raises an alarm.
+    #[schema(maximum = 65535)]
+    debt_days: Option<u16>,
+}
+
+impl AgreementWire {
+    fn understand(&self, state: &ProvinceState, with: Counterparty) -> Result<Agreement, Problem> {
+        values::as_in_path("counterparty", self.counterparty.as_deref(), &with)?;
+        let last = state.agreement_versions(&with).last().map(|last| last.version);
+        let mut new = Agreement::usual(with, if last.is_some() { state.open_day() } else { LONG_AGO });
+        let version = self.version.unwrap_or(last.unwrap_or(0) + 1);
+        new.version = field::within("version", version, 0..=field::NUMBER_MAX)?;
+        if let Some(day) = &self.valid_from {
+            new.valid_from = rows::day("valid_from", day)?;
+        }
+        if let Some(word) = &self.authority {
+            new.authority = rows::word("authority", word, Authority::ALL, Authority::name)?;
+        }
+        if let Some(name) = &self.layout {
+            let known = name.parse().ok().filter(|name| layouts::newest(state, *name).is_some());
+            new.layout = known.ok_or_else(|| Problem::refused(Refusal::LayoutUnknown).blaming("layout"))?;
+        }
+        if let Some(time) = &self.their_cut {
+            new.their_cut = values::minute("their_cut", time)?;
+        }
+        if let Some(time) = &self.file_due {
+            new.file_due = time.as_deref().map(|time| values::minute("file_due", time)).transpose()?;
+        }
+        if let Some(auto) = &self.auto {
+            new.auto.clear();
+            for (class, way) in auto {
+                let class = rows::word("auto", class, Class::ALL, Class::name)?;
+                new.auto.push((class, rows::word("auto", way, Way::ALL, Way::name)?));
+            }
+        }
+        if let Some(payer) = self.payer.as_deref().filter(|payer| !payer.is_empty()) {
+            new.payer = text::text("payer", payer, text::NAME_CHARS_MAX)?;
+        }
+        let new = Agreement {
+            wait_files: self.wait_files.unwrap_or(new.wait_files),
+            tolerance: self.tolerance_fen.map_or(new.tolerance, Money::fen),
+            differences_max_ppm: self.differences_max_ppm.unwrap_or(new.differences_max_ppm),
+            park: self.park.unwrap_or(new.park),
+            auto_max: self.auto_max_fen.map_or(new.auto_max, Money::fen),
+            approval_from: self.approval_from_fen.map_or(new.approval_from, Money::fen),
+            write_off_auto: self.write_off_auto_fen.map_or(new.write_off_auto, Money::fen),
+            suspense_days: self.suspense_days.unwrap_or(new.suspense_days),
+            pays_late_acceptance: self.pays_late_acceptance.unwrap_or(new.pays_late_acceptance),
+            settle: self.settle.as_ref().map_or(Ok(new.settle), |settle| settle.understand(new.settle))?,
+            ..new
+        };
+        values::sound(new.unsound_field()).map(|()| new)
+    }
+}
+
+impl SettleWire {
+    fn understand(&self, usual: SettleTerms) -> Result<SettleTerms, Problem> {
+        values::sound(self.day.filter(|day| *day > 31).map(|_| "settle.period"))?;
+        let periods = [
+            ("daily", Period::Daily),
+            ("weekly", Period::Weekly(self.day.unwrap_or(7))),
+            ("monthly", Period::Monthly(self.day.unwrap_or(31))),
+        ];
+        let period = self.period.as_deref().map(|word| field::choice("settle.period", word, &periods));
+        let reserve = self.reserve_ppm.as_ref().map(|rate| rate.ppm("settle.reserve_ppm"));
+        Ok(SettleTerms {
+            period: period.unwrap_or(Ok(usual.period))?,
+            delay_days: self.delay_days.unwrap_or(usual.delay_days),
+            reserve_ppm: reserve.unwrap_or(Ok(usual.reserve_ppm))?,
+            reserve_days: self.reserve_days.unwrap_or(usual.reserve_days),
+            payout_min: self.payout_min_fen.map_or(usual.payout_min, Money::fen),
+            debt_days: self.debt_days.unwrap_or(usual.debt_days),
+        })
+    }
+}
+
+/// The agreements of a province.
+#[derive(Debug, Serialize, ToSchema)]
+struct Agreements {
+    /// The newest version of each.
+    #[schema(value_type = Vec<AgreementWire>)]
+    agreements: Vec<Value>,
+}
+
+/// List the agreements.
+#[utoipa::path(
+    get, path = "/v1/agreements", tag = "accounting", operation_id = "list_agreements",
+    responses((status = 200, description = "Those of the province whose node is asked", body = Agreements)),
+)]
+async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    call.query(&[])?;
+    let agreements = rows::newest(&api).await?.agreements().map(Agreement::to_json).collect();
+    Ok(response::found(&Agreements { agreements }))
+}
+
+/// Get an agreement.
+#[utoipa::path(
+    get, path = "/v1/agreements/{counterparty}", tag = "accounting", operation_id = "show_agreement", params(With),
+    responses((status = 200, description = "The newest approved version of its own", body = AgreementWire)),
+)]
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let with = With::of(&call)?.counterparty;
+    let look = |state: &ProvinceState| {
+        state.agreement_versions(&with).last().map(Agreement::to_json).ok_or(Refusal::NoAgreement)
+    };
+    Terms::Agreement(with.clone()).show(&api, &call, look).await
+}
+
+/// Propose a new version of an agreement.
+#[utoipa::path(
+    put, path = "/v1/agreements/{counterparty}", tag = "accounting", operation_id = "set_agreement", params(With),
+    request_body = AgreementWire,
+    responses((status = 202, description = "Waits for a second person", body = AgreementWire)),
+)]
+async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (with, wire) = (With::of(&call)?.counterparty, call.json::<AgreementWire>()?);
+    let terms = Terms::Agreement(with.clone());
+    let make = |state: &ProvinceState| Ok(Verb::SetAgreement(Box::new(wire.understand(state, with)?)));
+    terms.change(&api, &call, &wire, make).await
+}
+
+/// Approve or reject a new version of an agreement.
+#[utoipa::path(
+    post, path = "/v1/agreements/{counterparty}/approval", tag = "accounting", operation_id = "decide_agreement",
+    params(With), request_body = ApprovalAsk,
+    responses((status = 200, description = "Decided", body = AgreementWire)),
+)]
+async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    Terms::Agreement(With::of(&call)?.counterparty).decide(&api, &call).await
+}

@@ -1,0 +1,114 @@
+//! Layouts of counterparties' files (accounting 3.3).
+
+use axum::extract::State;
+use mpss_domain::accounting::terms::LAYOUT_BYTES_MAX;
+use mpss_domain::command::SetLayout;
+use mpss_domain::{LayoutName, Refusal, State as ProvinceState, Verb};
+use mpss_formats::Layout;
+use mpss_http::validation::field;
+use mpss_http::{EdgeCode, Problem};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use utoipa::ToSchema;
+
+use super::{ApprovalAsk, Terms, values};
+use crate::access::{Route, route};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(show, AccountingRead), route!(set, AgreementMake), route!(decide, AgreementApprove)]
+}
+
+/// How a counterparty's files are read.
+#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = Layout, example = json!({"text": "# The keys of config/layouts/canonical.toml"}))]
+struct LayoutWire {
+    /// As in the path.
+    name: Option<String>,
+    /// In the answer to a question: counts the changes; 0 for one that comes with the program.
+    version: Option<u32>,
+    /// TOML.
+    text: String,
+    /// In the answer to a change or a decision: `awaiting_approval`, `approved` or `rejected`.
+    status: Option<String>,
+    /// In those answers: the act of the change.
+    act_id: Option<String>,
+}
+
+/// The text by which files are read from now on.
+pub(super) fn newest(state: &ProvinceState, name: LayoutName) -> Option<&str> {
+    let built_in = || Layout::BUILT_IN.iter().find(|(known, _)| *known == name.to_string()).map(|(_, text)| *text);
+    state.layout_versions(name).last().map(String::as_str).or_else(built_in)
+}
+
+pub(super) fn shown(name: LayoutName, text: &str) -> Value {
+    json!({ "name": name.to_string(), "text": text })
+}
+
+fn name(call: &ApiRequest) -> Result<LayoutName, Problem> {
+    let name = call.param("name");
+    if !name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte)) {
+        return Err(Problem::field(EdgeCode::InvalidId, "name", "1 to 32 letters, digits, '-', '_' or '.'"));
+    }
+    field::id("name", name)
+}
+
+/// Get a layout.
+#[utoipa::path(
+    get, path = "/v1/layouts/{name}", tag = "accounting", operation_id = "show_layout",
+    params(("name" = String, Path, description = "The layout", pattern = "^[A-Za-z0-9_.-]{1,32}$", example = "canonical")),
+    responses((status = 200, description = "Its newest approved version", body = LayoutWire)),
+)]
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let name = name(&call)?;
+    let look = |state: &ProvinceState| {
+        let mut body = shown(name, newest(state, name).ok_or(Refusal::LayoutUnknown)?);
+        body["version"] = state.layout_versions(name).len().into();
+        Ok(body)
+    };
+    Terms::Layout(name).show(&api, &call, look).await
+}
+
+/// Propose a layout, or its next version.
+///
+/// As JSON, or the TOML itself with `by` in the query. Runs keep the version that they began with.
+#[utoipa::path(
+    put, path = "/v1/layouts/{name}", tag = "accounting", operation_id = "set_layout",
+    params(
+        ("name" = String, Path, description = "The layout", pattern = "^[A-Za-z0-9_.-]{1,32}$", example = "our_bank"),
+    ),
+    request_body(content((LayoutWire = "application/json"), (String = "text/plain"))),
+    responses((status = 202, description = "Waits for a second person", body = LayoutWire)),
+)]
+async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (name, _) = (name(&call)?, call.query(&[])?);
+    let wire = if call.media_type("application/json").is_ok() {
+        call.json()?
+    } else {
+        let text =
+            std::str::from_utf8(&call.body).map_err(|_| Problem::field(EdgeCode::InvalidText, "body", "not UTF-8"))?;
+        LayoutWire { text: text.trim_start_matches('\u{feff}').to_owned(), ..LayoutWire::default() }
+    };
+    values::as_in_path("name", wire.name.as_deref(), &name)?;
+    let make = |_: &ProvinceState| {
+        let unsound = |why: String| Problem::refused(Refusal::TermsUnsound).blaming("text").because(why);
+        if wire.text.len() > LAYOUT_BYTES_MAX {
+            return Err(unsound(format!("at most {LAYOUT_BYTES_MAX} bytes")));
+        }
+        Layout::parse(&wire.text).map_err(|error| unsound(error.to_string()))?;
+        Ok(Verb::SetLayout(Box::new(SetLayout { name, text: wire.text.clone() })))
+    };
+    Terms::Layout(name).change(&api, &call, &wire, make).await
+}
+
+/// Approve or reject a layout.
+#[utoipa::path(
+    post, path = "/v1/layouts/{name}/approval", tag = "accounting", operation_id = "decide_layout",
+    params(("name" = String, Path, description = "The layout", pattern = "^[A-Za-z0-9_.-]{1,32}$", example = "our_bank")),
+    request_body = ApprovalAsk, responses((status = 200, description = "Decided", body = LayoutWire)),
+)]
+async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    Terms::Layout(name(&call)?).decide(&api, &call).await
+}

@@ -1,0 +1,182 @@
+//! The bank accounts that counterparties are paid into (accounting 5.6). A number stands in the clear in the request's
+//! body and in a payout file, and nowhere else.
+
+use axum::extract::State;
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::settlement::PayoutAccount;
+use mpss_domain::command::SetPayoutAccount;
+use mpss_domain::sps::admission::SettlementAccount;
+use mpss_domain::{Refusal, State as ProvinceState, Verb};
+use mpss_http::validation::json::Secret;
+use mpss_http::validation::{field, text};
+use mpss_http::{EdgeCode, Problem};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use utoipa::ToSchema;
+
+use super::agreements::With;
+use super::{ApprovalAsk, Terms};
+use crate::access::{Route, route};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        route!(show_of_sp, AccountingRead | SpOwn),
+        route!(set_of_sp, AgreementMake),
+        route!(decide_of_sp, AgreementApprove),
+        route!(show, AccountingRead),
+        route!(set, AgreementMake),
+        route!(decide, AgreementApprove),
+    ]
+}
+
+/// Another account to be paid into.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = SetPayoutAccount, example = json!({"name": "南粤彩票", "bank": "工商银行", "number": "440100012345"}))]
+struct AccountAsk<'a> {
+    /// Its holder; when not given, that of the account before, else the SP's or the agent's name.
+    #[schema(max_length = 64, example = "南粤彩票")]
+    name: Option<String>,
+    /// Its bank.
+    #[schema(max_length = 64, example = "中国工商银行广州分行")]
+    bank: String,
+    /// Its number. Only the last four digits are ever shown.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{8,32}$", example = "440100012345")]
+    number: Secret<'a>,
+}
+
+/// The account that a counterparty is paid into.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = PayoutAccount)]
+struct AccountBody<'a> {
+    /// Whose it is.
+    #[schema(example = "sp:S20260101120000000-44-00001")]
+    counterparty: String,
+    /// Its holder.
+    name: &'a str,
+    /// Its bank.
+    bank: &'a str,
+    /// The last four digits of its number.
+    #[schema(example = "2345")]
+    last_four: &'a str,
+    /// In the answer to a question `in_force`, or `returned` once a payout has come back from it; to a change or a decision
+    /// `awaiting_approval`, `approved` or `rejected`.
+    #[schema(example = "in_force")]
+    status: &'static str,
+    /// In the answer to a change or a decision: the act of the change.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    act_id: Option<String>,
+}
+
+pub(super) fn shown(with: &Counterparty, name: &str, account: &SettlementAccount) -> Value {
+    let SettlementAccount { bank, last_four, .. } = account;
+    json!(AccountBody { counterparty: with.to_string(), name, bank, last_four, status: "in_force", act_id: None })
+}
+
+fn newest<'a>(state: &'a ProvinceState, with: &Counterparty) -> Option<(&'a str, &'a SettlementAccount)> {
+    state.payout_account(with, state.payout_account_version(with))
+}
+
+async fn show_of(api: &ApiState, call: &ApiRequest, with: Counterparty) -> Answer {
+    let look = |state: &ProvinceState| {
+        let (name, account) = newest(state, &with).ok_or(Refusal::SettlementAccountMissing)?;
+        let mut body = shown(&with, name, account);
+        if state.payout_account_failed(&with) {
+            body["status"] = "returned".into();
+        }
+        Ok(body)
+    };
+    Terms::PayoutAccount(with.clone()).show(api, call, look).await
+}
+
+async fn set_of(api: &ApiState, call: &ApiRequest, with: Counterparty) -> Answer {
+    let ask: AccountAsk<'_> = call.json()?;
+    let name = ask.name.as_deref().map(|name| text::text("name", name, text::NAME_CHARS_MAX)).transpose()?;
+    let bank = text::text("bank", &ask.bank, text::NAME_CHARS_MAX)?;
+    let number = field::bank_account("number", ask.number.reveal())?;
+    let safe = api.pin_safe()?;
+    // It stands for the number, which is not written: the same request is known again.
+    let content = (&ask, safe.digest([with.to_string().as_str(), number]));
+    let terms = Terms::PayoutAccount(with.clone());
+    let make = |state: &ProvinceState| {
+        let known = newest(state, &with).map(|(name, _)| name).or_else(|| match &with {
+            Counterparty::Sp(sp) => state.sp(*sp).map(|sp| sp.name.as_str()),
+            Counterparty::Agent(name) => Some(name.as_str()),
+            _ => None,
+        });
+        let holder =
+            name.as_deref().or(known).ok_or_else(|| Problem::field(EdgeCode::MissingField, "name", "its holder"))?;
+        let holder = text::text("name", holder, text::NAME_CHARS_MAX)?;
+        let account = SettlementAccount {
+            bank,
+            last_four: number[number.len() - 4..].to_owned(),
+            number: safe.seal_bank_account(&holder, number, &*api.context.seams.random),
+        };
+        let new = SetPayoutAccount { counterparty: with, account: PayoutAccount { holder, account } };
+        Ok(Verb::SetPayoutAccount(Box::new(new)))
+    };
+    terms.change(api, call, &content, make).await
+}
+
+/// Get the account that an SP is paid into.
+#[utoipa::path(
+    get, path = "/v1/sps/{id}/payout-account", tag = "accounting", operation_id = "show_sp_payout_account",
+    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    responses((status = 200, description = "The one approved last, else that of its application", body = AccountBody<'_>)),
+)]
+async fn show_of_sp(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    show_of(&api, &call, Counterparty::Sp(call.id()?)).await
+}
+
+/// Propose another account for an SP.
+#[utoipa::path(
+    put, path = "/v1/sps/{id}/payout-account", tag = "accounting", operation_id = "set_sp_payout_account",
+    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    request_body = AccountAsk<'_>,
+    responses((status = 202, description = "Waits for a second person", body = AccountBody<'_>)),
+)]
+async fn set_of_sp(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    set_of(&api, &call, Counterparty::Sp(call.id()?)).await
+}
+
+/// Approve or reject an SP's account.
+#[utoipa::path(
+    post, path = "/v1/sps/{id}/payout-account/approval", tag = "accounting", operation_id = "decide_sp_payout_account",
+    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    request_body = ApprovalAsk, responses((status = 200, description = "Decided", body = AccountBody<'_>)),
+)]
+async fn decide_of_sp(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    Terms::PayoutAccount(Counterparty::Sp(call.id()?)).decide(&api, &call).await
+}
+
+/// Get the account that a counterparty is paid into.
+#[utoipa::path(
+    get, path = "/v1/agreements/{counterparty}/payout-account", tag = "accounting", operation_id = "show_payout_account",
+    params(With), responses((status = 200, description = "The one approved last", body = AccountBody<'_>)),
+)]
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    show_of(&api, &call, With::of(&call)?.counterparty).await
+}
+
+/// Propose another account for a counterparty.
+#[utoipa::path(
+    put, path = "/v1/agreements/{counterparty}/payout-account", tag = "accounting", operation_id = "set_payout_account",
+    params(With), request_body = AccountAsk<'_>,
+    responses((status = 202, description = "Waits for a second person", body = AccountBody<'_>)),
+)]
+async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    set_of(&api, &call, With::of(&call)?.counterparty).await
+}
+
+/// Approve or reject a counterparty's account.
+#[utoipa::path(
+    post, path = "/v1/agreements/{counterparty}/payout-account/approval", tag = "accounting",
+    operation_id = "decide_payout_account", params(With), request_body = ApprovalAsk,
+    responses((status = 200, description = "Decided", body = AccountBody<'_>)),
+)]
+async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    Terms::PayoutAccount(With::of(&call)?.counterparty).decide(&api, &call).await
+}

@@ -1,0 +1,144 @@
+//! The accounting policy (accounting 1.4, 5.2, 6.3).
+
+use axum::extract::State;
+use mpss_domain::accounting::terms::{AccountingPolicy, CustodyAccount};
+use mpss_domain::{BusinessDay, Money, State as ProvinceState, Verb};
+use mpss_http::Problem;
+use mpss_http::validation::{field, text};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::{ApprovalAsk, Terms, values};
+use crate::access::{Route, route};
+use crate::accounting::rows;
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![route!(show, AccountingRead), route!(set, AgreementMake), route!(decide, AgreementApprove)]
+}
+
+/// Most characters of an account's number in ISO 20022.
+const NUMBER_CHARS_MAX: usize = 34;
+/// Longest time of a CDR file, in ms; the cut ends it sooner anyway.
+const YEAR_MS: u64 = 366 * 86_400_000;
+
+/// When CDR files end, which days banks work, and the bounds of clearing. What a change leaves out keeps its value.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = AccountingPolicy, example = json!({"records_max": 500, "holidays": ["2027-01-01"]}))]
+struct PolicyWire {
+    /// Rises with each change: one that gives none, or that in force, gets the next. An older one is refused.
+    version: Option<u64>,
+    /// Most records in a CDR file, 1 to 20000.
+    records_max: Option<u32>,
+    /// Most bytes in a CDR file, counting 512 for each record.
+    bytes_max: Option<u64>,
+    /// Time from its first record after which a CDR file ends, 1000 to 31622400000.
+    open_ms_max: Option<u64>,
+    /// Time without a record after which an empty file is made, 1000 to 31622400000; null makes one only for a day without any.
+    #[serde(default, deserialize_with = "values::given", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<u64>)]
+    empty_every_open_ms: Option<Option<u64>>,
+    /// Dates from Monday to Friday on which banks do not work.
+    holidays: Option<Vec<String>>,
+    /// Saturdays and Sundays on which they do (调休).
+    working_days: Option<Vec<String>>,
+    /// Unsettled net debt to other provinces above which an alarm is raised; null for none.
+    #[serde(default, deserialize_with = "values::given", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<i64>)]
+    net_debit_cap_fen: Option<Option<i64>>,
+    /// Time of the next day after which the national platform nets without those that have not reported.
+    #[schema(pattern = "^([01][0-9]|2[0-3]):[0-5][0-9]$", example = "06:00")]
+    positions_due: Option<String>,
+    /// The account that payouts are made from.
+    custody_account: Option<CustodyWire>,
+    /// In the answer to a change or a decision: `awaiting_approval`, `approved` or `rejected`.
+    status: Option<String>,
+    /// In those answers: the act of the change.
+    act_id: Option<String>,
+}
+
+/// The custody account, as instructions to its bank name it.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = CustodyAccount)]
+struct CustodyWire {
+    /// Its holder.
+    name: String,
+    /// Its bank.
+    bank: String,
+    /// Its number.
+    number: String,
+}
+
+impl PolicyWire {
+    fn understand(&self, old: &AccountingPolicy) -> Result<AccountingPolicy, Problem> {
+        let days = |name, new: &Option<Vec<String>>, old: &[BusinessDay]| match new {
+            Some(days) => days.iter().map(|day| rows::day(name, day)).collect::<Result<Vec<_>, _>>(),
+            None => Ok(old.to_vec()),
+        };
+        let version = self.version.filter(|version| *version != old.version).unwrap_or(old.version + 1);
+        let positions_due = self.positions_due.as_deref().map(|time| values::minute("positions_due", time));
+        let custody_account = self.custody_account.as_ref().map(CustodyWire::understand);
+        let empty_every = self.empty_every_open_ms.unwrap_or(old.empty_every_open_ms);
+        let new = AccountingPolicy {
+            version: field::within("version", version, 0..=field::NUMBER_MAX)?,
+            records_max: self.records_max.unwrap_or(old.records_max),
+            bytes_max: field::within("bytes_max", self.bytes_max.unwrap_or(old.bytes_max), 0..=field::NUMBER_MAX)?,
+            open_ms_max: field::within("open_ms_max", self.open_ms_max.unwrap_or(old.open_ms_max), 0..=YEAR_MS)?,
+            empty_every_open_ms: empty_every
+                .map(|ms| field::within("empty_every_open_ms", ms, 0..=YEAR_MS))
+                .transpose()?,
+            holidays: days("holidays", &self.holidays, &old.holidays)?,
+            working_days: days("working_days", &self.working_days, &old.working_days)?,
+            net_debit_cap: self.net_debit_cap_fen.map_or(old.net_debit_cap, |cap| cap.map(Money::fen)),
+            positions_due: positions_due.unwrap_or(Ok(old.positions_due))?,
+            custody_account: custody_account.unwrap_or_else(|| Ok(old.custody_account.clone()))?,
+        };
+        values::sound(new.unsound_field()).map(|()| new)
+    }
+}
+
+impl CustodyWire {
+    fn understand(&self) -> Result<CustodyAccount, Problem> {
+        let part = |name, value: &str, chars_max| {
+            if value.is_empty() { Ok(String::new()) } else { text::text(name, value, chars_max) }
+        };
+        Ok(CustodyAccount {
+            name: part("custody_account.name", &self.name, text::NAME_CHARS_MAX)?,
+            bank: part("custody_account.bank", &self.bank, text::NAME_CHARS_MAX)?,
+            number: part("custody_account.number", &self.number, NUMBER_CHARS_MAX)?,
+        })
+    }
+}
+
+/// Get the accounting policy.
+#[utoipa::path(
+    get, path = "/v1/accounting-policy", tag = "accounting", operation_id = "show_accounting_policy",
+    responses((status = 200, description = "That in force at the province whose node is asked", body = PolicyWire)),
+)]
+async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    Terms::Policy.show(&api, &call, |state| Ok(state.accounting_policy().to_json())).await
+}
+
+/// Propose a change of the accounting policy.
+#[utoipa::path(
+    put, path = "/v1/accounting-policy", tag = "accounting", operation_id = "set_accounting_policy",
+    request_body = PolicyWire, responses((status = 202, description = "Waits for a second person", body = PolicyWire)),
+)]
+async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let wire: PolicyWire = call.json()?;
+    let make =
+        |state: &ProvinceState| Ok(Verb::SetAccountingPolicy(Box::new(wire.understand(state.accounting_policy())?)));
+    Terms::Policy.change(&api, &call, &wire, make).await
+}
+
+/// Approve or reject a change of the accounting policy.
+#[utoipa::path(
+    post, path = "/v1/accounting-policy/approval", tag = "accounting", operation_id = "decide_accounting_policy",
+    request_body = ApprovalAsk, responses((status = 200, description = "Decided", body = PolicyWire)),
+)]
+async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    Terms::Policy.decide(&api, &call).await
+}

@@ -1,0 +1,77 @@
+//! Values that several kinds of terms have.
+
+use mpss_domain::Refusal;
+use mpss_http::{EdgeCode, Problem};
+use rust_decimal::Decimal;
+use rust_decimal::prelude::ToPrimitive as _;
+use serde::{Deserialize, Deserializer, Serialize};
+use utoipa::ToSchema;
+
+/// A rate.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(untagged, expecting = "parts per million, or a text such as \"0.60 %\"")]
+pub(super) enum Rate {
+    /// In parts per million.
+    #[schema(example = 6000)]
+    Ppm(i64),
+    /// In per cent as people type it, with at most four places: `0.60 %`.
+    #[schema(example = "0.60 %")]
+    PerCent(String),
+}
+
+impl Rate {
+    /// In parts per million. What no rate can be becomes the largest number, which the rules refuse with their own word.
+    pub(super) fn ppm(&self, name: &'static str) -> Result<u32, Problem> {
+        let ppm = match self {
+            Self::Ppm(ppm) => Some(*ppm),
+            Self::PerCent(text) => text
+                .trim_end()
+                .strip_suffix(['%', '％'])
+                .and_then(|number| Decimal::from_str_exact(number.trim()).ok()?.checked_mul(Decimal::from(10_000)))
+                .filter(|ppm| ppm.fract().is_zero())
+                .and_then(|ppm| ppm.to_i64()),
+        };
+        let what = "parts per million, or per cent with at most four places, such as \"0.60 %\"";
+        let ppm = ppm.ok_or_else(|| Problem::field(EdgeCode::InvalidValue, name, what))?;
+        Ok(u32::try_from(ppm).unwrap_or(u32::MAX))
+    }
+}
+
+/// The minute of the day that `23:00` names.
+pub(super) fn minute(name: &'static str, text: &str) -> Result<u16, Problem> {
+    let part = |part: &str, end: u16| {
+        part.parse::<u16>().ok().filter(|number| part.len() == 2 && !part.starts_with('+') && *number < end)
+    };
+    let minute = text.split_once(':').and_then(|(hours, minutes)| Some(part(hours, 24)? * 60 + part(minutes, 60)?));
+    minute.ok_or_else(|| Problem::field(EdgeCode::InvalidTime, name, "a time of day from 00:00 to 23:59"))
+}
+
+/// Reads a field in which `null` says "none", while leaving it out says nothing.
+pub(super) fn given<'de, D: Deserializer<'de>, T: Deserialize<'de>>(field: D) -> Result<Option<T>, D::Error> {
+    T::deserialize(field).map(Some)
+}
+
+/// A field that repeats the path must agree with it.
+pub(super) fn as_in_path(name: &'static str, given: Option<&str>, in_path: &impl ToString) -> Result<(), Problem> {
+    if given.is_some_and(|given| given != in_path.to_string()) {
+        return Err(Problem::field(EdgeCode::ConflictingFields, name, "the path names another"));
+    }
+    Ok(())
+}
+
+/// Refuses terms that have such a field.
+pub(super) fn sound(unsound_field: Option<&'static str>) -> Result<(), Problem> {
+    unsound_field.map_or(Ok(()), |name| Err(Problem::refused(Refusal::TermsUnsound).blaming(name)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rate_in_per_cent_is_exact_or_refused() {
+        let ppm = |text: &str| Rate::PerCent(text.to_owned()).ppm("ppm").ok();
+        assert_eq!(["0.60 %", "0.0001%", "100％", "-1%"].map(ppm), [6_000, 1, 1_000_000, u32::MAX].map(Some));
+        assert_eq!(["0.60", "0.00001 %", "%", "1e3 %", "79228162514264337593543950335%"].map(ppm), [None; 5]);
+    }
+}

@@ -1,0 +1,231 @@
+//! Account statements, read back along the account's chain of records.
+
+use axum::extract::State;
+use mpss_core::amount::Yuan;
+use mpss_core::request_error::RequestError;
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::state::journal::{JournalBody, PostingReason, StatementLine};
+use mpss_domain::{AccountId, JournalRecord, LogTime, Money, Msisdn, ProvinceId, RecordPosition, Refusal, SpId};
+use mpss_http::query::Query;
+use mpss_http::validation::field::{self, Shown};
+use mpss_http::{EdgeCode, Problem, response};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::access::{Route, route};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::{ApiParts, ApiState};
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![route!(show, SubscriberLook)]
+}
+
+/// Entries on one page at most.
+const PAGE_MAX: usize = 500;
+/// Entries on one page when nothing is said.
+const PAGE_USUAL: usize = 100;
+/// Records looked at for one page at most; a page that is not full by then says where to go on.
+const RECORDS_MAX: usize = 5_000;
+/// Records read at once.
+const RECORDS_AT_ONCE: usize = 128;
+
+/// A page of a statement.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = Statement)]
+pub(crate) struct StatementBody {
+    /// Id of the account.
+    #[schema(value_type = String, example = "A20260101120000000-44-00001")]
+    account_id: Shown<AccountId>,
+    /// The newest entries of the period that are not on a page before, the newest last.
+    entries: Vec<StatementEntry>,
+    /// Leads to the entries before these; absent when there are none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "82031")]
+    next_cursor: Option<String>,
+    /// Position in the home province's log that this shows.
+    log_index: u64,
+}
+
+/// One line of a statement.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = StatementEntry)]
+pub(crate) struct StatementEntry {
+    /// Time of the entry.
+    #[schema(value_type = String, format = DateTime)]
+    at: Shown<LogTime>,
+    /// `purchase`, `reversal`, `refund`, `top_up`, `pay_out`, `transfer`, `transfer_returned`, `returned`,
+    /// `award` or `correction`.
+    #[schema(example = "purchase")]
+    kind: &'static str,
+    /// Change of the balance, in yuan; negative for a debit.
+    #[schema(value_type = String, example = "-12.30")]
+    amount: Yuan,
+    /// The balance after it, in yuan.
+    #[schema(value_type = String, example = "87.70")]
+    balance: Yuan,
+    /// The order, top-up or transfer it belongs to.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "O20260101120000000-44-00001")]
+    reference: Option<String>,
+    /// The refund, when it is one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "R20260101120000000-44-00001")]
+    refund_id: Option<String>,
+    /// The other side, when it is a subscriber.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "18987654321")]
+    counterparty: Option<Shown<Msisdn>>,
+    /// The SP, when there is one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "S20260101120000000-44-00001")]
+    sp_id: Option<Shown<SpId>>,
+    /// The other province, when there is one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "51")]
+    province: Option<Shown<ProvinceId>>,
+    /// The log entry that moved the money.
+    log_index: u64,
+}
+
+impl StatementEntry {
+    /// The line a record has for `account`, when it has one.
+    fn of(record: &JournalRecord, account: AccountId) -> Option<Self> {
+        let JournalBody::Posted { reason, statement: Some(line), .. } = &record.body else { return None };
+        let StatementLine { amount, balance, counterparty, sp, province, .. } = *line;
+        if line.account != account {
+            return None;
+        }
+        let (kind, reference, refund_id) = reason_in_words(reason)?;
+        let amount: Money = amount;
+        Some(Self {
+            at: Shown(record.at),
+            kind,
+            amount: Yuan(amount),
+            balance: Yuan(balance),
+            reference,
+            refund_id,
+            counterparty: counterparty.map(Shown),
+            sp_id: sp.map(Shown),
+            province: province.map(Shown),
+            log_index: record.position.index(),
+        })
+    }
+}
+
+/// Kind, reference and refund id of a posting, as callers read them.
+pub(crate) fn reason_in_words(reason: &PostingReason) -> Option<(&'static str, Option<String>, Option<String>)> {
+    Some(match reason {
+        PostingReason::Purchase(order) => ("purchase", Some(order.to_string()), None),
+        PostingReason::Clearing(order) => ("clearing", Some(order.to_string()), None),
+        PostingReason::Reversal(order) => ("reversal", Some(order.to_string()), None),
+        PostingReason::Refund(order, refund) => ("refund", Some(order.to_string()), Some(refund.to_string())),
+        PostingReason::TopUp(top_up) => ("top_up", Some(top_up.to_string()), None),
+        PostingReason::PayOut(_) => ("pay_out", None, None),
+        PostingReason::Transfer(transfer) => ("transfer", Some(transfer.to_string()), None),
+        PostingReason::TransferReturned(transfer) => ("transfer_returned", Some(transfer.to_string()), None),
+        PostingReason::Settled(call) => ("returned", Some(call.to_string()), None),
+        PostingReason::Award(award) => ("award", Some(award.to_string()), None),
+        PostingReason::Adjustment(adjustment) => ("correction", Some(adjustment.to_string()), None),
+        // No account of a subscriber moves with it.
+        PostingReason::PoolFunded(_)
+        | PostingReason::Parked(_)
+        | PostingReason::Settlement(_)
+        | PostingReason::Share(_)
+        | PostingReason::Positions(_) => return None,
+    })
+}
+
+/// The parameter `cursor` as a position in the journal.
+pub(crate) fn journal_cursor(query: &Query) -> Result<Option<RecordPosition>, Problem> {
+    let cursor = query.get("cursor").map(|text| {
+        let number = text.parse().ok().filter(|_| text.bytes().all(|byte| byte.is_ascii_digit()));
+        let what = "take next_cursor of the page before";
+        number.map(RecordPosition::from_number).ok_or_else(|| Problem::field(EdgeCode::InvalidCursor, "cursor", what))
+    });
+    cursor.transpose()
+}
+
+/// Range of entries asked for, and the page within it.
+struct Period {
+    from: Option<LogTime>,
+    to: Option<LogTime>,
+    limit: usize,
+}
+
+/// Get an account's statement.
+///
+/// A page of the newest entries, then by cursor the ones before.
+#[utoipa::path(
+    get, path = "/v1/accounts/{id}/statement", tag = "accounts", operation_id = "show_statement",
+    params(
+        ("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001"),
+        ("from" = Option<String>, Query, format = DateTime, description = "Not before this time (RFC 3339)", example = "2026-01-01T00:00:00+08:00"),
+        ("to" = Option<String>, Query, format = DateTime, description = "Before this time (RFC 3339)", example = "2026-02-01T00:00:00+08:00"),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the page before"),
+        ("limit" = Option<u32>, Query, description = "Entries on the page, 1 to 500; 100 when not given"),
+    ),
+    responses((status = 200, description = "A page", body = StatementBody)),
+)]
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let query = call.query(&["from", "to", "cursor", "limit"])?;
+    let account: AccountId = call.id()?;
+    let time = |name: &'static str| query.get(name).map(|text| field::time(name, text)).transpose();
+    let period = Period { from: time("from")?, to: time("to")?, limit: query.limit("limit", PAGE_USUAL, PAGE_MAX)? };
+    let cursor = journal_cursor(&query)?;
+    if let Some(elsewhere) = api.elsewhere(account.province()) {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let look = |state: &mpss_domain::State| state.account(account).map(|found| (found.last_record, state.index()));
+    let found = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
+    let (newest, log_index) = found.ok_or_else(|| Problem::refused(Refusal::AccountNotFound).of_path())?;
+    if cursor.is_some_and(|cursor| newest.is_none_or(|newest| cursor > newest)) {
+        return Err(Problem::field(EdgeCode::InvalidCursor, "cursor", "this account has no such record"));
+    }
+    let (entries, next) = api.statement(account, cursor.or(newest), &period).await?;
+    let next_cursor = next.map(|next| next.number().to_string());
+    Ok(response::found(&StatementBody { account_id: Shown(account), entries, next_cursor, log_index }))
+}
+
+impl ApiParts {
+    /// Entries of the period from `newest` back, oldest first, and where to go on.
+    async fn statement(
+        &self,
+        account: AccountId,
+        newest: Option<RecordPosition>,
+        period: &Period,
+    ) -> Result<(Vec<StatementEntry>, Option<RecordPosition>), Problem> {
+        let (mut entries, mut looked_at, mut next) = (Vec::new(), 0, newest);
+        'pages: while let Some(position) = next {
+            let records = self.home.records_back_from(position, RECORDS_AT_ONCE).await?;
+            for record in records {
+                if entries.len() == period.limit || looked_at == RECORDS_MAX {
+                    break 'pages;
+                }
+                if !belongs_to(&record, account) {
+                    // Only a cursor that was not given out for this account leads here.
+                    return Err(Problem::field(EdgeCode::InvalidCursor, "cursor", "this account has no such record"));
+                }
+                looked_at += 1;
+                next = record.previous;
+                if period.from.is_some_and(|from| record.at < from) {
+                    next = None;
+                    break 'pages;
+                }
+                if period.to.is_none_or(|to| record.at < to) {
+                    entries.extend(StatementEntry::of(&record, account));
+                }
+            }
+        }
+        entries.reverse();
+        Ok((entries, next))
+    }
+}
+
+/// True for a record that stands in the account's chain.
+fn belongs_to(record: &JournalRecord, account: AccountId) -> bool {
+    match &record.body {
+        JournalBody::Posted { statement, .. } => statement.as_ref().is_some_and(|line| line.account == account),
+        JournalBody::AccountChanged { account: changed, .. } => *changed == account,
+        _ => false,
+    }
+}

@@ -1,0 +1,147 @@
+//! A subscriber with its accounts.
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use mpss_core::request_error::RequestError;
+use mpss_domain::accounts::Tier;
+use mpss_domain::{CustomerCode, Msisdn, NumberPlan, ProvinceId, Refusal, Verb, command};
+use mpss_http::validation::field::{self, Shown};
+use mpss_http::validation::json::Str;
+use mpss_http::{EdgeCode, Problem, response};
+use mpss_routing::plan_file::operator_name;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::account_response::AccountBody;
+use crate::access::{Route, route};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![route!(show, SubscriberLook), route!(record_tier, SubscriberTier)]
+}
+
+/// A subscriber.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = Subscriber)]
+pub(crate) struct SubscriberBody {
+    /// The number.
+    #[schema(value_type = String, example = "18912345678")]
+    msisdn: Shown<Msisdn>,
+    /// Operator that serves the number now.
+    #[schema(example = "china-telecom")]
+    operator: &'static str,
+    /// The home province.
+    #[schema(value_type = String, example = "44")]
+    home_province: Shown<ProvinceId>,
+    /// Unique in the nation.
+    #[schema(value_type = String, example = "4400000000013")]
+    customer_code: Shown<CustomerCode>,
+    /// Real-name tier: `anonymous`, `basic` or `full`.
+    #[schema(example = "basic")]
+    tier: &'static str,
+    /// Language of texts: `zh` or `en`.
+    #[schema(example = "zh")]
+    language: &'static str,
+    /// The newest account of each kind.
+    accounts: Vec<AccountBody>,
+    /// Position in the home province's log that this shows.
+    log_index: u64,
+}
+
+/// Get a subscriber with its accounts.
+#[utoipa::path(
+    get, path = "/v1/subscribers/{msisdn}", tag = "accounts", operation_id = "show_subscriber",
+    params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
+    responses((status = 200, description = "The subscriber", body = SubscriberBody)),
+)]
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    call.query(&[])?;
+    let msisdn = call.msisdn()?;
+    api.admit(msisdn.number())?;
+    if let Some(elsewhere) = api.home_elsewhere(msisdn)? {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let wall = api.wall();
+    let found = api.context.replica.read_linearizable(|state| {
+        let now = state.now().max(wall);
+        let plan: &NumberPlan = state.plan();
+        let belonging = plan.lookup(msisdn, now).ok_or(Refusal::UnknownNumber)?;
+        let Some(subscriber) = state.subscriber(msisdn) else {
+            // Someone who was never ours is refused by name; one of ours just has nothing here yet.
+            plan.home_of(msisdn, now)?;
+            return Ok(None);
+        };
+        let accounts = subscriber.accounts.iter().flatten().filter_map(|id| state.account(*id));
+        Ok(Some(SubscriberBody {
+            msisdn: Shown(msisdn),
+            operator: operator_name(belonging.operator),
+            home_province: Shown(belonging.home),
+            customer_code: Shown(subscriber.customer_code),
+            tier: subscriber.tier.name(),
+            language: match subscriber.language {
+                mpss_domain::accounts::Language::Chinese => "zh",
+                mpss_domain::accounts::Language::English => "en",
+            },
+            accounts: accounts
+                .map(|account| {
+                    let kept_here = state.link(account.id).is_none();
+                    AccountBody::new(account, kept_here, now.business_day(), state.index())
+                })
+                .collect(),
+            log_index: state.index(),
+        }))
+    });
+    let found =
+        found.await.map_err(RequestError::from)?.map_err(|refusal: Refusal| Problem::refused(refusal).of_path())?;
+    Ok(response::found(&found.ok_or(EdgeCode::SubscriberNotFound)?))
+}
+
+/// Result of an identity check.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = RecordTier)]
+pub(crate) struct TierAsk<'a> {
+    /// The real-name tier that the check has shown: `anonymous`, `basic` or `full`.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "full")]
+    tier: Str<'a>,
+}
+
+/// The tier of a subscriber.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = RecordedTier)]
+pub(crate) struct TierBody {
+    /// The number.
+    #[schema(value_type = String, example = "18912345678")]
+    msisdn: Shown<Msisdn>,
+    /// Real-name tier from here on.
+    #[schema(example = "full")]
+    tier: &'static str,
+    /// Position in the home province's log.
+    log_index: u64,
+}
+
+/// Record an identity check of a subscriber (实名核验).
+///
+/// Ceilings of the tier hold at once. Limits of accounts stay as they are set.
+#[utoipa::path(
+    put, path = "/v1/subscribers/{msisdn}/tier", tag = "accounts", operation_id = "record_tier",
+    params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
+    request_body = TierAsk<'_>,
+    responses((status = 200, description = "Recorded", body = TierBody)),
+)]
+pub(crate) async fn record_tier(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (key, msisdn) = (call.key()?, call.msisdn()?);
+    let ask: TierAsk<'_> = call.json()?;
+    let tiers = Tier::ALL.map(|tier| (tier.name(), tier));
+    let tier = field::choice("tier", ask.tier.as_str(), &tiers)?;
+    let checked_by = call.staff_name()?;
+    if let Some(elsewhere) = api.home_elsewhere(msisdn)? {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let verb = Verb::RecordTier(command::RecordTier { msisdn, tier, checked_by });
+    let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
+    let body = TierBody { msisdn: Shown(msisdn), tier: tier.name(), log_index: reply.index };
+    Ok(response::changed(StatusCode::OK, &body, &reply))
+}

@@ -1,0 +1,190 @@
+//! Documentation of the public API as pages, at `/docs`: made from the OpenAPI document and from the guide for SPs, without
+//! script.
+
+use std::sync::LazyLock;
+
+use askama::Template;
+use axum::extract::Query;
+use axum::extract::rejection::QueryRejection;
+use axum::http::header::{CONTENT_TYPE, HOST};
+use axum::http::{HeaderMap, HeaderValue};
+use axum::response::{IntoResponse, Response};
+use mpss_domain::Refusal;
+use mpss_http::EdgeCode;
+use pulldown_cmark::{Options, Parser, html::push_html};
+use serde::Deserialize;
+use serde_json::Value;
+
+mod reference;
+mod sample;
+
+use crate::access::{Route, route};
+use crate::node::status_page::html;
+use reference::Section;
+
+const GUIDE: &str = include_str!("../../../../docs/BECOME_AN_SP.md");
+const SHOP_PY: &str = include_str!("../../../../docs/examples/shop.py");
+const SHOP_JAVA: &str = include_str!("../../../../docs/examples/Shop.java");
+/// Programs are shown, not run or saved.
+const TEXT: HeaderValue = HeaderValue::from_static("text/plain; charset=utf-8");
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        route!(show, DocsRead),
+        route!(errors, DocsRead),
+        route!(become_an_sp, DocsRead),
+        route!(shop_py, DocsRead),
+        route!(shop_java, DocsRead),
+    ]
+}
+
+#[derive(Template)]
+#[template(path = "docs/reference.html")]
+struct Reference<'a> {
+    sections: &'a [Section],
+    /// The section whose operations are shown; none on the first page.
+    shown: Option<&'a Section>,
+    /// What holds for every operation, as HTML.
+    intro: &'a str,
+    version: &'static str,
+    host: String,
+}
+
+#[derive(Template)]
+#[template(path = "docs/errors.html")]
+struct Errors<'a> {
+    sections: &'a [Section],
+    errors: &'a [ErrorRow],
+}
+
+#[derive(Template)]
+#[template(path = "docs/guide.html")]
+struct Guide<'a> {
+    sections: &'a [Section],
+    text: &'a str,
+    programs: [(&'static str, &'static str); 2],
+}
+
+/// An error with all that is said of it.
+struct ErrorRow {
+    number: u16,
+    code: &'static str,
+    /// HTTP status; of a business rule 422, or 404 when the path names nothing.
+    status: u16,
+    retryable: bool,
+    en: &'static str,
+    zh: &'static str,
+}
+
+/// Pages made once for each process, from the document and the tables of errors.
+struct Pages {
+    sections: Vec<Section>,
+    intro: String,
+    errors: Vec<ErrorRow>,
+    guide: String,
+}
+
+static PAGES: LazyLock<Pages> = LazyLock::new(|| {
+    let document: Value = serde_json::from_slice(crate::served()).expect("the document is JSON");
+    let of_edge = EdgeCode::ALL.iter().map(|code| ErrorRow {
+        number: code.number(),
+        code: code.code(),
+        status: code.status(),
+        retryable: code.retryable(),
+        en: code.title(),
+        zh: code.text_zh(),
+    });
+    let of_rules = Refusal::LIST.iter().map(|refusal| ErrorRow {
+        number: refusal.number,
+        code: refusal.code,
+        status: 422,
+        retryable: refusal.retryable,
+        en: refusal.en,
+        zh: refusal.zh,
+    });
+    Pages {
+        intro: markdown(document["info"]["description"].as_str().unwrap_or_default()),
+        sections: reference::sections(&document),
+        errors: of_edge.chain(of_rules).collect(),
+        // The same page in the source tree leads to files; here they are shown below it.
+        guide: markdown(&GUIDE.replace("(examples/", "(/docs/")),
+    }
+});
+
+/// Method, path and sample body of every operation that has one.
+#[cfg(test)]
+pub(super) fn samples() -> impl Iterator<Item = (&'static str, &'static str, &'static str)> {
+    let operations = PAGES.sections.iter().flat_map(|section| &section.operations);
+    operations.filter_map(|one| Some((one.method.as_str(), one.path.as_deref()?, one.body_sample.as_deref()?)))
+}
+
+/// Our own words as HTML.
+fn markdown(text: &str) -> String {
+    let mut html = String::with_capacity(2 * text.len());
+    push_html(&mut html, Parser::new_ext(text, Options::ENABLE_TABLES));
+    html
+}
+
+/// Reference of the public API.
+///
+/// This document as a page; with `tag` the operations of one section.
+#[utoipa::path(
+    get, path = "/docs", tag = "operation", operation_id = "docs",
+    params(("tag" = Option<String>, Query, description = "The section to show", example = "orders")),
+    responses((status = 200, description = "HTML page", body = String, content_type = "text/html")),
+)]
+pub(crate) async fn show(asked: Result<Query<Asked>, QueryRejection>, headers: HeaderMap) -> Response {
+    // Whoever asks for a page in a way that makes no sense gets the first one.
+    let tag = asked.ok().and_then(|Query(asked)| asked.tag);
+    let shown = tag.and_then(|tag| PAGES.sections.iter().find(|section| section.name == tag));
+    let host = headers.get(HOST).and_then(|host| host.to_str().ok()).unwrap_or("localhost").to_owned();
+    let (sections, intro) = (&PAGES.sections[..], PAGES.intro.as_str());
+    html(&Reference { sections, shown, intro, version: env!("CARGO_PKG_VERSION"), host })
+}
+
+/// Query of the first page: without a tag it lists all operations.
+#[derive(Debug, Default, Deserialize)]
+pub(crate) struct Asked {
+    tag: Option<String>,
+}
+
+/// Table of error codes.
+///
+/// Number, name, status and sentences of each.
+#[utoipa::path(
+    get, path = "/docs/errors", tag = "operation", operation_id = "docs_errors",
+    responses((status = 200, description = "HTML page", body = String, content_type = "text/html")),
+)]
+pub(crate) async fn errors() -> Response {
+    html(&Errors { sections: &PAGES.sections, errors: &PAGES.errors })
+}
+
+/// Guide for SPs.
+///
+/// From the first notice to the report that shows that a shop is ready.
+#[utoipa::path(
+    get, path = "/docs/become-an-sp", tag = "operation", operation_id = "docs_become_an_sp",
+    responses((status = 200, description = "HTML page", body = String, content_type = "text/html")),
+)]
+pub(crate) async fn become_an_sp() -> Response {
+    let programs = [("shop.py", SHOP_PY), ("Shop.java", SHOP_JAVA)];
+    html(&Guide { sections: &PAGES.sections, text: &PAGES.guide, programs })
+}
+
+/// Example of an SP in Python.
+#[utoipa::path(
+    get, path = "/docs/shop.py", tag = "operation", operation_id = "docs_shop_py",
+    responses((status = 200, description = "The program", body = String, content_type = "text/plain")),
+)]
+pub(crate) async fn shop_py() -> Response {
+    ([(CONTENT_TYPE, TEXT)], SHOP_PY).into_response()
+}
+
+/// Example of an SP in Java.
+#[utoipa::path(
+    get, path = "/docs/Shop.java", tag = "operation", operation_id = "docs_shop_java",
+    responses((status = 200, description = "The program", body = String, content_type = "text/plain")),
+)]
+pub(crate) async fn shop_java() -> Response {
+    ([(CONTENT_TYPE, TEXT)], SHOP_JAVA).into_response()
+}

@@ -1,0 +1,204 @@
+//! Batch files of awards: many awards of one SP, each with a result of its own.
+
+use std::time::Duration;
+
+use axum::extract::State;
+use axum::http::header::CONTENT_TYPE;
+use futures::StreamExt as _;
+use mpss_core::caller::CallerRequest;
+use mpss_core::request_error::{RequestError, accepted};
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::command;
+use mpss_domain::fulfilment::lottery::awards::AwardStatus;
+use mpss_domain::{AwardId, Outcome, Refusal, SpId, Verb};
+use mpss_http::validation::amount::amount;
+use mpss_http::validation::csv_file::{self, CsvFile};
+use mpss_http::validation::field::{self, Shown};
+use mpss_http::validation::text;
+use mpss_http::{EdgeCode, Problem, response};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::key_of;
+use crate::access::{Route, route};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![route!(send, AwardAsk)]
+}
+
+/// Lines of a file that are under way at once: they share log entries.
+const LINES_AT_ONCE: usize = 256;
+/// Lines of one file at most.
+const LINES_MAX: usize = 5_000;
+/// A line that can not be decided in this time is told to come again.
+const LINE_PATIENCE: Duration = Duration::from_secs(5);
+
+/// Columns of the header line, in any order.
+const COLUMNS: [&str; 5] = ["reference", "order_id", "msisdn", "prize", "account_kind"];
+
+/// One line of an award file as it was sent: its fields in the order of [`COLUMNS`].
+type FileLine = [String; COLUMNS.len()];
+
+/// Result of one line of an award file.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = AwardLine)]
+pub(crate) struct LineBody {
+    /// The line in the file, counting from 1; the header is line 1.
+    #[schema(example = 2)]
+    line: u64,
+    /// The SP's own number, when the line could be read.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reference: Option<String>,
+    /// The award, when it was taken now or before.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "W20260101120000000-44-00001")]
+    award_id: Option<Shown<AwardId>>,
+    /// Status of the award.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "accepted")]
+    status: Option<&'static str>,
+    /// Why it was not taken: the stable name of a refusal, or of what is wrong with the line.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "already_awarded")]
+    refused: Option<&'static str>,
+    /// More about that, for a reader.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    detail: Option<String>,
+    /// True when the same line may be taken later.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    come_again: bool,
+}
+
+impl LineBody {
+    const fn new(line: u64, reference: Option<String>) -> Self {
+        Self { line, reference, award_id: None, status: None, refused: None, detail: None, come_again: false }
+    }
+}
+
+/// Result of an award file.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = AwardFileResult)]
+pub(crate) struct FileBody {
+    /// Lines whose awards stand.
+    taken: usize,
+    /// Lines that were refused.
+    refused: usize,
+    /// Each line, in the order of the file.
+    lines: Vec<LineBody>,
+}
+
+/// Upload a batch file of awards.
+///
+/// CSV with the header `reference,order_id,msisdn,prize,account_kind`, for one SP. Each line has a result of its own;
+/// the same file may be sent again without harm.
+#[utoipa::path(
+    post, path = "/v1/sps/{id}/award-files", tag = "awards", operation_id = "send_award_file",
+    params(
+        ("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001"),
+    ),
+    request_body(content = String, content_type = "text/csv"),
+    responses((status = 200, description = "A result for each line", body = FileBody)),
+)]
+pub(crate) async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    // What is asked for twice is known by the lines themselves; the key is checked like any other.
+    call.key()?;
+    let sp: SpId = call.id()?;
+    call.query(&[])?;
+    let by = call.staff_name()?;
+    call.media_type("text/csv")?;
+    if let Some(elsewhere) = api.elsewhere(sp.province()) {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let known =
+        api.context.replica.read_linearizable(|state| state.sp(sp).is_some()).await.map_err(RequestError::from)?;
+    if !known {
+        return Err(Problem::refused(Refusal::SpNotFound).of_path());
+    }
+    let content_type = call.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let nothing = || Problem::field(EdgeCode::InvalidText, "body", "the first line names the columns");
+    let CsvFile { header, rows } =
+        CsvFile::read(&csv_file::decode(content_type, &call.body)?, LINES_MAX).ok_or_else(nothing)?;
+    let places = csv_file::places_of(&header, COLUMNS, |_| true)?.map(|place| place.expect("each is required"));
+    if rows.len() > LINES_MAX {
+        return Err(Problem::field(EdgeCode::InvalidText, "body", format!("at most {LINES_MAX} lines")));
+    }
+    let lines = rows.into_iter().map(|(at, row)| (at, row.map(|row| places.map(|place| row[place].to_owned()))));
+    // A line is known again by its reference.
+    let request = CallerRequest::without_id(call.caller.clone());
+    let done = futures::stream::iter(
+        lines.into_iter().map(|(at, line)| api.take_line(request.clone(), sp, by.clone(), at, line)),
+    )
+    .buffered(LINES_AT_ONCE)
+    .collect::<Vec<_>>()
+    .await;
+    let taken = done.iter().filter(|line| line.award_id.is_some()).count();
+    Ok(response::found(&FileBody { taken, refused: done.len() - taken, lines: done }))
+}
+
+impl ApiState {
+    async fn take_line(
+        &self,
+        request: CallerRequest,
+        sp: SpId,
+        by: String,
+        at: u64,
+        line: Result<FileLine, Problem>,
+    ) -> LineBody {
+        let line = match line {
+            Ok(line) => line,
+            Err(problem) => {
+                let (refused, detail) = (Some(problem.code()), problem.detail_text().map(str::to_owned));
+                return LineBody { refused, detail, ..LineBody::new(at, None) };
+            }
+        };
+        let mut body = LineBody::new(at, Some(line[0].clone()));
+        let verb = match understood(sp, by, &line) {
+            Ok(verb) => verb,
+            Err(problem) => {
+                body.refused = Some(problem.code());
+                body.detail = problem.field_name().map(str::to_owned);
+                return body;
+            }
+        };
+        let proposed = self.context.propose(&request, verb);
+        let reply = tokio::select! {
+            biased;
+            reply = proposed => reply.and_then(accepted),
+            () = self.context.seams.clock.sleep(LINE_PATIENCE) => Err(RequestError::Unknown),
+        };
+        match reply {
+            Ok(reply) => {
+                let Outcome::Award(id) = reply.outcome else { return body };
+                let look = |state: &mpss_domain::State| state.award(id).map(|award| award.status_as_of(reply.index));
+                body.award_id = Some(Shown(id));
+                body.status =
+                    self.context.replica.read_at(reply.index, look).await.ok().flatten().map(AwardStatus::name);
+            }
+            Err(RequestError::Refused { refusal, .. }) => {
+                body.refused = Some(refusal.code());
+                body.come_again = refusal.retryable();
+            }
+            Err(not_done) => {
+                body.refused = Some(Problem::from(not_done).code());
+                body.come_again = true;
+            }
+        }
+        body
+    }
+}
+
+fn understood(sp: SpId, by: String, [reference, order, msisdn, prize, kind]: &FileLine) -> Result<Verb, Problem> {
+    let reference = text::code("reference", reference)?;
+    Ok(Verb::AskAward(command::AskAward {
+        sp,
+        key: key_of(sp, &reference),
+        reference,
+        order: field::id("order_id", order)?,
+        msisdn: field::msisdn("msisdn", msisdn)?,
+        prize: amount("prize", prize)?,
+        wanted: field::account_kind("account_kind", kind)?,
+        by,
+    }))
+}

@@ -1,0 +1,98 @@
+//! Prize pools: what an SP's prizes are paid from.
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use mpss_core::amount::Yuan;
+use mpss_core::request_error::RequestError;
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::{Outcome, Refusal, SpId, Verb, command};
+use mpss_http::validation::amount::amount;
+use mpss_http::validation::field::{self, Shown};
+use mpss_http::validation::json::Str;
+use mpss_http::{Problem, response};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::access::{Route, route};
+use crate::accounts::unexpected;
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![route!(show, AwardLook), route!(move_money, PoolIn | PoolOut)]
+}
+
+/// A deposit into a prize pool, or a withdrawal.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = MovePool)]
+pub(crate) struct MovePoolAsk<'a> {
+    /// Amount in yuan.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "50000.00")]
+    amount: Str<'a>,
+    /// `in` or `out`.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "in")]
+    direction: Str<'a>,
+}
+
+/// A prize pool.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = PrizePool)]
+pub(crate) struct PoolBody {
+    /// The SP that owns the pool.
+    #[schema(value_type = String, example = "S20260101120000000-44-00001")]
+    sp_id: Shown<SpId>,
+    /// Balance of the prize pool, in yuan.
+    #[schema(value_type = String, example = "50000.00")]
+    balance: Yuan,
+    /// Position in the province's log that this shows.
+    log_index: u64,
+}
+
+/// Fund an SP's prize pool, or withdraw from it.
+#[utoipa::path(
+    post, path = "/v1/sps/{id}/prize-pool", tag = "awards", operation_id = "move_prize_pool",
+    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    request_body = MovePoolAsk<'_>,
+    responses((status = 200, description = "Moved", body = PoolBody)),
+)]
+pub(crate) async fn move_money(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (key, sp): (_, SpId) = (call.key()?, call.id()?);
+    let ask: MovePoolAsk<'_> = call.json()?;
+    let amount = amount("amount", ask.amount.as_str())?;
+    let out = field::choice("direction", ask.direction.as_str(), &[("in", false), ("out", true)])?;
+    let by = call.staff_name()?;
+    if let Some(elsewhere) = api.elsewhere(sp.province()) {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let verb = Verb::FundPool(command::FundPool { sp, amount, out, by });
+    let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
+    let Outcome::Pool { balance, .. } = reply.outcome else { return Err(unexpected(&reply)) };
+    let body = PoolBody { sp_id: Shown(sp), balance: Yuan(balance), log_index: reply.index };
+    Ok(response::changed(StatusCode::OK, &body, &reply))
+}
+
+/// Get the balance of an SP's prize pool.
+#[utoipa::path(
+    get, path = "/v1/sps/{id}/prize-pool", tag = "awards", operation_id = "show_prize_pool",
+    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
+    responses((status = 200, description = "The pool", body = PoolBody)),
+)]
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    call.query(&[])?;
+    let sp: SpId = call.id()?;
+    if let Some(elsewhere) = api.elsewhere(sp.province()) {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let look = |state: &mpss_domain::State| {
+        state.sp(sp).map(|_| PoolBody {
+            sp_id: Shown(sp),
+            balance: Yuan(state.prize_pool(sp)),
+            log_index: state.index(),
+        })
+    };
+    let found = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
+    Ok(response::found(&found.ok_or_else(|| Problem::refused(Refusal::SpNotFound).of_path())?))
+}

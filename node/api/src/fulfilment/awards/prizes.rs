@@ -1,0 +1,96 @@
+//! Unclaimed prizes, which wait for their winner to open an account.
+
+use axum::extract::State;
+use mpss_core::amount::Yuan;
+use mpss_core::request_error::RequestError;
+use mpss_domain::fulfilment::lottery::awards::{Prize, PrizeWaits};
+use mpss_domain::{AwardId, LogTime, OrderId};
+use mpss_http::response;
+use mpss_http::validation::field::Shown;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::access::{Route, route};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![route!(waiting, SubscriberLook)]
+}
+
+/// Prizes that are shown at once.
+const PRIZES_MAX: usize = 100;
+
+/// A prize in the winner's home province.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = Prize)]
+pub(crate) struct PrizeBody {
+    /// The award.
+    #[schema(value_type = String, example = "W20260101120000000-44-00001")]
+    award_id: Shown<AwardId>,
+    /// The bet.
+    #[schema(value_type = String, example = "O20260101120000000-44-00001")]
+    order_id: Shown<OrderId>,
+    /// Prize after tax, in yuan.
+    #[schema(value_type = String, example = "20.00")]
+    amount: Yuan,
+    /// The kind of account that was wanted.
+    #[schema(example = "virtual")]
+    account_kind: &'static str,
+    /// `waiting` or `paying`.
+    #[schema(example = "waiting")]
+    status: &'static str,
+    /// What it waits for: `account`, one that is opened or thawed, or `balance_ceiling`, room in the one there is.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "account")]
+    waits_for: Option<&'static str>,
+    /// When the prize arrived in the home province.
+    #[schema(value_type = String, format = DateTime)]
+    at: Shown<LogTime>,
+}
+
+impl PrizeBody {
+    fn new(state: &mpss_domain::State, prize: &Prize) -> Self {
+        Self {
+            award_id: Shown(prize.id),
+            order_id: Shown(prize.order),
+            amount: Yuan(prize.amount),
+            account_kind: prize.wanted.name(),
+            status: prize.status.name(),
+            waits_for: state.prize_waits(prize.id).map(PrizeWaits::name),
+            at: Shown(prize.at),
+        }
+    }
+}
+
+/// Prizes waiting for a winner to open an account.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = PrizesWaiting)]
+pub(crate) struct WaitingBody {
+    /// Oldest first; a hundred at most.
+    prizes: Vec<PrizeBody>,
+    /// Position in the home province's log that this shows.
+    log_index: u64,
+}
+
+/// List a subscriber's unclaimed prizes.
+///
+/// They wait because no account of the subscriber can take them: there is none, it is frozen, or its balance would exceed the ceiling.
+#[utoipa::path(
+    get, path = "/v1/subscribers/{msisdn}/prizes", tag = "awards", operation_id = "show_prizes",
+    params(("msisdn" = String, Path, description = "The subscriber", example = "18912345678")),
+    responses((status = 200, description = "Unclaimed prizes", body = WaitingBody)),
+)]
+pub(crate) async fn waiting(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    call.query(&[])?;
+    let msisdn = call.msisdn()?;
+    if let Some(elsewhere) = api.home_elsewhere(msisdn)? {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let look = |state: &mpss_domain::State| WaitingBody {
+        prizes: state.prizes_waiting(msisdn).take(PRIZES_MAX).map(|prize| PrizeBody::new(state, prize)).collect(),
+        log_index: state.index(),
+    };
+    let body = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
+    Ok(response::found(&body))
+}

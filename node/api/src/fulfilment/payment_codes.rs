@@ -1,0 +1,158 @@
+//! One-time payment codes (product §3 付费): a subscriber asks for one at home; a machine pays by it wherever it stands.
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use mpss_core::amount::Yuan;
+use mpss_core::home::IssueCode;
+use mpss_core::serving::OrderByCode;
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::{AccountId, LogTime, Outcome, ProductId};
+use mpss_http::validation::amount::amount;
+use mpss_http::validation::field::{self, QUANTITY_MAX, Shown};
+use mpss_http::validation::json::{Secret, Str};
+use mpss_http::{EdgeCode, Problem, response};
+use mpss_secrets::code_digits::CodeDigits;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::access::{Route, route};
+use crate::accounts::{of_path, unexpected};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+use crate::orders::order_response::OrderBody;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![route!(issue, AccountUse), route!(place, AccountUse)]
+}
+
+/// A request for a payment code.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = IssuePaymentCode)]
+pub(crate) struct CodeAsk<'a> {
+    /// Six digits.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
+    payment_password: Secret<'a>,
+    /// The most that it pays, in yuan.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "20.00")]
+    amount: Str<'a>,
+}
+
+/// A code.
+#[derive(Serialize, ToSchema)]
+#[schema(as = PaymentCode)]
+pub(crate) struct CodeBody {
+    /// Sixteen digits, the first two of which name the home province.
+    #[schema(value_type = String, format = Password, example = "514401234567890124")]
+    payment_code: String,
+    /// The account it debits.
+    #[schema(value_type = String, example = "A20260101120000000-44-00001")]
+    account_id: Shown<AccountId>,
+    /// The most that it pays, in yuan.
+    #[schema(value_type = String, example = "20.00")]
+    amount: Yuan,
+    /// From then on it is not good.
+    #[schema(value_type = String, format = DateTime)]
+    until: Shown<LogTime>,
+    /// Position in the home province's log.
+    log_index: u64,
+}
+
+/// Issue a one-time payment code (付费码).
+///
+/// It pays once, within a minute, for a product of application `pay_per_use`.
+#[utoipa::path(
+    post, path = "/v1/accounts/{id}/payment-codes", tag = "accounts", operation_id = "issue_payment_code",
+    params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
+    request_body = CodeAsk<'_>,
+    responses((status = 201, description = "The code", body = CodeBody)),
+)]
+pub(crate) async fn issue(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (key, account): (_, AccountId) = (call.key()?, call.id()?);
+    let ask: CodeAsk<'_> = call.json()?;
+    let issue = IssueCode {
+        account,
+        amount: amount("amount", ask.amount.as_str())?,
+        password: field::password("payment_password", ask.payment_password.reveal())?,
+    };
+    api.admit(account.bits())?;
+    if let Some(elsewhere) = api.elsewhere(account.province()) {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let safe = api.context.pins.as_ref().ok_or_else(|| Problem::edge(EdgeCode::VaultClosed))?;
+    let reply = api.home.issue_code(call.request(key, &ask), safe, issue).await.map_err(of_path)?;
+    let Outcome::PaymentCode(view) = &reply.outcome else { return Err(unexpected(&reply)) };
+    if reply.replayed {
+        // A first answer is given again whatever the password, and this one is money: a guessed request id must not be enough.
+        let owner =
+            api.context.replica.read_at(reply.index, |state| state.account(account).map(|row| row.msisdn)).await;
+        let password = field::password("payment_password", ask.payment_password.reveal())?;
+        api.home.sign_in(call.caller.clone(), owner.ok().flatten().ok_or(EdgeCode::OutcomeUnknown)?, password).await?;
+    }
+    // Sealed with a key that this node has not: it can not be shown here.
+    let digits = safe.open_code(view.account, &view.sealed).map_err(|_| Problem::edge(EdgeCode::OutcomeUnknown))?;
+    let body = CodeBody {
+        payment_code: digits.reveal().to_owned(),
+        account_id: Shown(view.account),
+        amount: Yuan(view.amount),
+        until: Shown(view.until),
+        log_index: reply.index,
+    };
+    Ok(response::changed(StatusCode::CREATED, &body, &reply))
+}
+
+/// A purchase with a payment code.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = PlaceOrderByCode)]
+pub(crate) struct OrderAsk<'a> {
+    /// Id of a product of application `pay_per_use`.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "G20260101120000000-44-00001")]
+    product_id: Str<'a>,
+    /// Quantity.
+    #[schema(minimum = 1, maximum = 1000, example = 1)]
+    quantity: u32,
+    /// The buyer's code: 18 digits, the last of which checks the others.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{18}$", example = "514401234567890124")]
+    payment_code: Secret<'a>,
+    /// The province the machine is in; the province of the node that is asked when not given.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "44")]
+    location: Option<Str<'a>>,
+}
+
+/// Place an order paid by a payment code.
+///
+/// For machines: a one-time code takes the place of number and password.
+#[utoipa::path(
+    post, path = "/v1/pay-per-use/orders", tag = "orders", operation_id = "place_order_by_code",
+    request_body = OrderAsk<'_>,
+    responses((status = 201, description = "Taken", body = OrderBody<'_>)),
+)]
+pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let key = call.key()?;
+    let ask: OrderAsk<'_> = call.json()?;
+    let asked_at = call.forwarded_by().unwrap_or_else(|| api.here());
+    let malformed = || Problem::field(EdgeCode::InvalidValue, "payment_code", "no payment code has these digits");
+    let order = OrderByCode {
+        product: field::id::<ProductId>("product_id", ask.product_id.as_str())?,
+        quantity: field::within("quantity", ask.quantity, 1..=QUANTITY_MAX)?,
+        code: CodeDigits::parse(ask.payment_code.reveal()).ok_or_else(malformed)?,
+        location: (ask.location.as_ref())
+            .map_or(Ok(asked_at), |province| field::province("location", province.as_str()))?,
+    };
+    if let Some(elsewhere) = api.elsewhere(order.product.province()) {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    // Another code under the same request id is another request; the digits are not written.
+    let safe = api.context.pins.as_ref().ok_or_else(|| Problem::edge(EdgeCode::VaultClosed))?;
+    let request = call.request(key, &(&ask, safe.digest([order.code.reveal()])));
+    let reply = api.serving.place_by_code(request, order).await?;
+    let Outcome::Order(id) = reply.outcome else { return Err(unexpected(&reply)) };
+    let found = api.order_of(&reply, id).await?;
+    Ok(response::created(&found.as_of(reply.index), &reply, &format!("/v1/orders/{id}")))
+}

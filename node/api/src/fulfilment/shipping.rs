@@ -1,0 +1,153 @@
+//! Shipping of goods (购物): the recipient is named with the order, the SP reports the shipment, the buyer confirms
+//! receipt (product specification §3).
+
+use axum::extract::State;
+use mpss_domain::base::ids::{IssuedId, TrackingNumber};
+use mpss_domain::fulfilment::shipping;
+use mpss_domain::fulfilment::shipping::{Recipient, Sent, Shipment};
+use mpss_domain::{LogTime, OrderId, Verb, command};
+use mpss_http::validation::field::{self, Shown};
+use mpss_http::validation::json::Str;
+use mpss_http::validation::text;
+use mpss_http::{EdgeCode, Problem};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::access::{Route, route};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+use crate::orders::order_response::OrderBody;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![route!(ship, OrderSettleDelivery | OwnOrder), route!(receive, OwnUse)]
+}
+
+/// The goods of an order.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = Shipment)]
+pub(crate) struct ShipmentPart {
+    /// `not_shipped`, `shipped` or `received`.
+    #[schema(example = "shipped")]
+    status: &'static str,
+    /// The carrier's name.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "顺丰")]
+    carrier: Option<String>,
+    /// The carrier's tracking number.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "SF1020304050607")]
+    tracking_number: Option<Shown<TrackingNumber>>,
+    /// Time of shipment.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    shipped_at: Option<Shown<LogTime>>,
+    /// Time of receipt.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    received_at: Option<Shown<LogTime>>,
+}
+
+impl ShipmentPart {
+    pub(crate) fn of(row: &Shipment) -> Self {
+        let sent = row.sent.as_ref();
+        Self {
+            status: row.name(),
+            carrier: sent.map(|sent| sent.carrier.clone()),
+            tracking_number: sent.map(|sent: &Sent| Shown(sent.tracking)),
+            shipped_at: sent.map(|sent| Shown(sent.at)),
+            received_at: row.received_at.map(Shown),
+        }
+    }
+}
+
+/// The recipient that an order names: whole, or not at all.
+pub(crate) fn recipient(
+    name: Option<&Str<'_>>,
+    phone: Option<&Str<'_>>,
+    address: Option<&Str<'_>>,
+) -> Result<Option<Recipient>, Problem> {
+    if [name, phone, address].iter().all(Option::is_none) {
+        return Ok(None);
+    }
+    let part = |field, given: Option<&Str<'_>>, most| {
+        let missing = || Problem::field(EdgeCode::MissingField, field, "a recipient has name, phone and address");
+        // Addresses are copied with their lines.
+        let lines = given.ok_or_else(missing)?.as_str().split(['\r', '\n', '\t']).map(str::trim);
+        let one_line = lines.filter(|line| !line.is_empty()).collect::<Vec<_>>().join(" ");
+        text::text(field, &one_line, most)
+    };
+    Ok(Some(Recipient {
+        name: part("recipient_name", name, shipping::NAME_CHARS_MAX)?,
+        phone: part("recipient_phone", phone, shipping::PHONE_CHARS_MAX)?,
+        address: part("recipient_address", address, shipping::ADDRESS_CHARS_MAX)?,
+    }))
+}
+
+/// Shipment details of an order.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = RecordShipment)]
+pub(crate) struct ShipmentAsk<'a> {
+    /// The carrier's name.
+    #[serde(borrow)]
+    #[schema(value_type = String, max_length = 64, example = "顺丰")]
+    carrier: Str<'a>,
+    /// The carrier's tracking number.
+    #[serde(borrow)]
+    #[schema(value_type = String, pattern = "^[!-~]{1,32}$", example = "SF1020304050607")]
+    tracking_number: Str<'a>,
+}
+
+/// Report the shipment of an order.
+///
+/// By the SP; the buyer is told by a text.
+#[utoipa::path(
+    post, path = "/v1/orders/{id}/shipment", tag = "orders", operation_id = "record_shipment",
+    params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
+    request_body = ShipmentAsk<'_>,
+    responses((status = 200, description = "Shipped", body = OrderBody<'_>)),
+)]
+pub(crate) async fn ship(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (key, id): (_, OrderId) = (call.key()?, call.id()?);
+    let ask: ShipmentAsk<'_> = call.json()?;
+    let carrier = text::text("carrier", ask.carrier.as_str(), shipping::NAME_CHARS_MAX)?;
+    let tracking: TrackingNumber = field::id("tracking_number", ask.tracking_number.as_str())?;
+    if let Some(elsewhere) = api.elsewhere(id.province()) {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let verb = Verb::RecordShipment(command::RecordShipment { order: id, carrier, tracking });
+    let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
+    api.order_changed(&reply, id).await
+}
+
+/// Confirmation of receipt by the buyer.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = RecordReceipt)]
+pub(crate) struct ReceiptAsk<'a> {
+    /// The buyer.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "18912345678")]
+    msisdn: Str<'a>,
+}
+
+/// Confirm receipt of an order.
+///
+/// By the buyer. Without it the goods count as received after 15 days.
+#[utoipa::path(
+    post, path = "/v1/orders/{id}/receipt", tag = "orders", operation_id = "record_receipt",
+    params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
+    request_body = ReceiptAsk<'_>,
+    responses((status = 200, description = "Received", body = OrderBody<'_>)),
+)]
+pub(crate) async fn receive(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (key, id): (_, OrderId) = (call.key()?, call.id()?);
+    let ask: ReceiptAsk<'_> = call.json()?;
+    let buyer = field::msisdn("msisdn", ask.msisdn.as_str())?;
+    if let Some(elsewhere) = api.elsewhere(id.province()) {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let verb = Verb::RecordReceipt(command::RecordReceipt { order: id, buyer });
+    let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
+    api.order_changed(&reply, id).await
+}

@@ -1,0 +1,128 @@
+//! What a province has booked against other provinces, posting by posting: the items behind `due_to:` and `due_from:` of its
+//! trial balance.
+
+use axum::extract::State;
+use mpss_cluster::history::HistoryError;
+use mpss_core::amount::Yuan;
+use mpss_domain::accounting::balancing::Difference;
+use mpss_domain::ledger::LedgerAccount;
+use mpss_domain::state::journal::{JournalBody, PostingReason};
+use mpss_domain::{JournalRecord, LogTime, ProvinceId};
+use mpss_http::validation::field::{self, Shown};
+use mpss_http::{EdgeCode, Problem, response};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::access::{Route, route};
+use crate::accounts::statement::{journal_cursor, reason_in_words};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![route!(list, BooksRead)]
+}
+
+/// Journal records looked at for one page.
+const RECORDS_MAX: usize = 5_000;
+
+/// A page of postings against other provinces.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = ClearingPostingPage)]
+pub(crate) struct PageBody {
+    /// Oldest first. A page may be empty although more follow.
+    postings: Vec<PostingBody>,
+    /// Where the next page begins; at the end of the journal, where later postings will be.
+    #[schema(example = "7864320")]
+    next_cursor: String,
+    /// The log entry up to which the pages so far are complete. Read on until it reaches `log_index` of the trial balance.
+    log_index: u64,
+}
+
+/// One posting against another province.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = ClearingPosting)]
+pub(crate) struct PostingBody {
+    /// Log time of the entry that booked it (RFC 3339), by the clock of this province.
+    #[schema(value_type = String, format = DateTime)]
+    at: Shown<LogTime>,
+    /// The other province.
+    #[schema(value_type = String, example = "51")]
+    province: Shown<ProvinceId>,
+    /// The order, transfer or award, or `positions:DAY`; the other province books it under the same reference.
+    #[schema(example = "O20260101120000000-44-00001")]
+    reference: String,
+    /// Change of the claim on the other province, in yuan; negative for a debt.
+    #[schema(value_type = String, example = "-12.30")]
+    amount: Yuan,
+    /// The log entry that booked it.
+    log_index: u64,
+}
+
+impl PostingBody {
+    /// The posting of a record against another province, when it has one.
+    fn of(state: &mpss_domain::State, record: &JournalRecord) -> Option<Self> {
+        let JournalBody::Posted { reason, postings, .. } = &record.body else { return None };
+        let (province, amount) = postings.iter().find_map(|(account, amount)| match account {
+            LedgerAccount::DueTo(province) | LedgerAccount::DueFrom(province) => Some((*province, *amount)),
+            _ => None,
+        })?;
+        let reference = match *reason {
+            PostingReason::Positions(day) => Some(format!("positions:{day}")),
+            // A repair makes good what the other province has booked under the event's own reference.
+            PostingReason::Parked(id) => {
+                Some(state.difference(id).and_then(repaired).unwrap_or_else(|| id.to_string()))
+            }
+            _ => reason_in_words(reason)?.1,
+        };
+        Some(Self {
+            at: Shown(record.at),
+            province: Shown(province),
+            reference: reference?,
+            amount: Yuan(amount),
+            log_index: record.position.index(),
+        })
+    }
+}
+
+/// List postings against other provinces.
+///
+/// Of the province whose node is asked. For each reference, the amounts here and in the other province sum to zero once nothing
+/// of it is in flight.
+#[utoipa::path(
+    get, path = "/v1/clearing-postings", tag = "operation", operation_id = "list_clearing_postings",
+    params(
+        ("from" = Option<String>, Query, format = DateTime, description = "Not before this time (RFC 3339)", example = "2026-01-01T00:00:00+08:00"),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the page before"),
+    ),
+    responses((status = 200, description = "A page", body = PageBody)),
+)]
+pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let query = call.query(&["from", "cursor"])?;
+    let from = query.get("from").map(|text| field::time("from", text)).transpose()?.unwrap_or(LogTime(0));
+    let history = api.context.replica.history();
+    let first = match journal_cursor(&query)? {
+        Some(cursor) => cursor,
+        None => history.position_before(from).map_err(unavailable)?,
+    };
+    let page = history.page(first, RECORDS_MAX).map_err(unavailable)?;
+    let state = api.context.replica.read(mpss_domain::State::clone);
+    Ok(response::found(&PageBody {
+        postings: page
+            .records
+            .iter()
+            .filter(|record| record.at >= from)
+            .filter_map(|record| PostingBody::of(&state, record))
+            .collect(),
+        next_cursor: page.next.number().to_string(),
+        log_index: page.next.index().saturating_sub(1),
+    }))
+}
+
+fn repaired(difference: &Difference) -> Option<String> {
+    let side = difference.ours.as_ref().or(difference.theirs.as_ref())?;
+    Some(difference.order.map_or_else(|| side.our_id.clone(), |order| order.to_string()))
+}
+
+fn unavailable(error: HistoryError) -> Problem {
+    Problem::detailed(EdgeCode::Unavailable, error.to_string())
+}

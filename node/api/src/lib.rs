@@ -1,0 +1,224 @@
+//! The public API: HTTP with JSON under `/v1`, described by its own OpenAPI document.
+//!
+//! ```text
+//!  guard ─▶ route ─▶ Call (whole, bounded) ─▶ intake (typed) ─▶ here? ─yes─▶ home │ serving ─▶ reply ─▶ answer
+//!                                                                 └─no─▶ pass on, as it came, once
+//! ```
+//!
+//! A handler reads its request, understands it, finds out whose it is, has it done and shows what it
+//! came to, in this order; it decides nothing. An answer to a change is made only of what stays the
+//! same for ever (the request, the reply, rows as of the reply's log position), so that the first
+//! answer can be given again byte by byte.
+
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run in the simulator"))]
+
+use std::sync::{Arc, LazyLock};
+
+use axum::Router;
+use axum::http::Method;
+use axum::middleware::from_fn_with_state;
+use bytes::Bytes;
+use mpss_core::context::Context;
+use mpss_core::home::Home;
+use mpss_core::serving::Serving;
+use mpss_http::guard::{Guard, GuardParts};
+use mpss_http::in_flight::InFlight;
+use mpss_http::pacer::Pacer;
+use mpss_http::route_metrics::RouteMetrics;
+use mpss_http::{EdgeCode, Problem};
+use utoipa::openapi::OpenApi;
+use utoipa_axum::router::OpenApiRouter;
+
+mod access;
+mod accounting;
+mod accounts;
+mod api_request;
+mod api_state;
+mod batch;
+mod docs;
+mod forward;
+mod fulfilment;
+mod in_process_client;
+mod ivr;
+mod ledger;
+mod node;
+mod number_plan;
+mod openapi;
+mod orders;
+mod products;
+mod rails;
+mod sms;
+mod sp_api;
+mod sps;
+mod staff;
+
+#[cfg(test)]
+mod tests;
+
+pub use access::{Door, development, with_browser_headers};
+pub use api_state::{HttpOptions, MetricsText};
+pub use in_process_client::{ApiProblem, InProcessClient};
+pub use node::leader::TO_LEADER;
+pub use staff::approvals::{ActBody, ActChange, ActPosting};
+
+use access::Route;
+use access::operations::Operations;
+use api_state::ApiState;
+
+/// The stylesheet of all pages.
+pub const STYLE: &str = include_str!("../templates/style.css");
+
+/// Builds the API of a node. The client that is returned calls it in process and makes the router of each listener.
+#[must_use]
+pub fn api(context: Context, home: Home, serving: Serving, options: HttpOptions) -> InProcessClient {
+    let api = ApiState::new(context, home, serving, options, served().clone());
+    let router = handlers().layer(from_fn_with_state((api.clone(), None), access::admit));
+    InProcessClient::new(api.clone(), router.with_state(api))
+}
+
+impl InProcessClient {
+    /// The API at one door. Staff and monitoring have places of their own, so that a crowd of buyers does
+    /// not lock them out.
+    pub fn door(&self, door: Door) -> Router {
+        let api = &self.state;
+        let in_flight = match door {
+            Door::Operator | Door::Metrics => InFlight::new(api.options.requests_in_flight_max),
+            Door::Public | Door::Sp | Door::Forwarded | Door::Development => api.in_flight.clone(),
+        };
+        guarded(api, handlers().layer(from_fn_with_state((api.clone(), Some(door)), access::admit)), in_flight)
+    }
+
+    /// The counter of requests in flight, except those of staff and monitoring at their own listeners.
+    #[must_use]
+    pub fn in_flight(&self) -> InFlight {
+        self.state.in_flight.clone()
+    }
+}
+
+fn handlers() -> Router<ApiState> {
+    ROUTES.router.clone().fallback(unknown_route).method_not_allowed_fallback(method_not_allowed)
+}
+
+fn guarded(api: &ApiState, router: Router<ApiState>, in_flight: InFlight) -> Router {
+    let metrics = RouteMetrics::new(ROUTES.document.paths.paths.iter().flat_map(|(path, item)| {
+        let methods = [
+            (&item.get, Method::GET),
+            (&item.post, Method::POST),
+            (&item.put, Method::PUT),
+            (&item.patch, Method::PATCH),
+        ];
+        methods.into_iter().filter(|(operation, _)| operation.is_some()).map(|(_, method)| (path.as_str(), method))
+    }));
+    let guard = Guard(Arc::new(GuardParts {
+        clock: Arc::clone(&api.context.seams.clock),
+        in_flight,
+        pacer: Pacer::new(&api.context.seams.spawner),
+        deadline: api.options.request_deadline,
+        body_deadline: api.options.body_deadline,
+        metrics,
+        deadline_header: None,
+        deadline_of_path: accounting::uploads::deadline,
+    }));
+    router.layer(guard).with_state(api.clone())
+}
+
+/// The document that describes the public API.
+#[must_use]
+pub fn document() -> OpenApi {
+    ROUTES.document.clone()
+}
+
+/// The same as it is served.
+fn served() -> &'static Bytes {
+    &ROUTES.served
+}
+
+/// What every node of a program has in common.
+struct Routes {
+    router: Router<ApiState>,
+    document: OpenApi,
+    operations: Operations,
+    /// The document as it is served.
+    served: Bytes,
+}
+
+/// Made once: describing every route takes longer than the rest of a start, and a process may hold many nodes.
+static ROUTES: LazyLock<Routes> = LazyLock::new(|| {
+    let mut operations = Operations::new();
+    let routes = MODULES.iter().flat_map(|module| module());
+    let frame = OpenApiRouter::with_openapi(openapi::frame());
+    let (router, mut document) =
+        routes.fold(frame, |router, route| route.register(router, &mut operations)).split_for_parts();
+    openapi::complete(&mut document);
+    let served = document.to_json().expect("a document can be written as JSON").into();
+    Routes { router, document, operations, served }
+});
+
+/// Routes of every module, in the order of the OpenAPI document.
+const MODULES: &[fn() -> Vec<Route>] = &[
+    accounts::routes,
+    accounts::top_ups::routes,
+    rails::bank::routes,
+    rails::card_change::routes,
+    rails::binding_requests::routes,
+    rails::upp::routes,
+    rails::bank_balance::routes,
+    accounts::statement::routes,
+    accounts::subscribers::routes,
+    sps::routes,
+    sps::keys::routes,
+    sps::admission::routes,
+    sps::admission::review::routes,
+    sps::admission::documents::routes,
+    sps::admission::policy::routes,
+    products::routes,
+    products::files::routes,
+    products::national_goods::routes,
+    fulfilment::bills::routes,
+    fulfilment::draws::routes,
+    fulfilment::pin_cards::routes,
+    fulfilment::tickets::routes,
+    products::catalogue::routes,
+    orders::routes,
+    orders::batches::routes,
+    orders::confirmations::routes,
+    fulfilment::payment_codes::routes,
+    fulfilment::shipping::routes,
+    fulfilment::awards::pool::routes,
+    fulfilment::awards::routes,
+    fulfilment::awards::file::routes,
+    fulfilment::awards::prizes::routes,
+    fulfilment::awards::policy::routes,
+    sp_api::products::routes,
+    sp_api::charges::routes,
+    sp_api::orders::routes,
+    sp_api::awards::routes,
+    sp_api::batches::routes,
+    sp_api::requests::routes,
+    sp_api::events::routes,
+    sps::platform_keys::routes,
+    accounts::transfers::routes,
+    sms::inbound::routes,
+    ivr::routes,
+    sms::delivery_status::routes,
+    number_plan::routes,
+    accounts::policy::routes,
+    fulfilment::bill_policy::routes,
+    ledger::trial_balance::routes,
+    ledger::clearing::routes,
+    accounting::routes,
+    node::cluster::routes,
+    staff::routes,
+    node::health::routes,
+    openapi::routes,
+    docs::routes,
+    node::status_page::routes,
+];
+
+async fn unknown_route() -> Problem {
+    EdgeCode::UnknownRoute.into()
+}
+
+async fn method_not_allowed() -> Problem {
+    EdgeCode::MethodNotAllowed.into()
+}

@@ -1,0 +1,397 @@
+//! Cluster status and membership: who is in the province's group, where each replica stands, and changes of it.
+
+use std::collections::BTreeMap;
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use mpss_cluster::{Contact, Member, MembershipError, ReplicaStatus, Role};
+use mpss_core::request_error::RequestError;
+use mpss_domain::ProvinceId;
+use mpss_domain::command::PermitGroupChange;
+use mpss_domain::staff::Act;
+use mpss_http::validation::field::{self, Shown};
+use mpss_http::validation::json::Str;
+use mpss_http::validation::text;
+use mpss_http::{EdgeCode, Problem, response};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::leader::TO_LEADER;
+use crate::access::{Route, route};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+use crate::staff::approvals::permit_group_change;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![route!(show, GroupLook), route!(change_members, GroupChange | LeaderTransfer)]
+}
+
+/// Log entries a replica may be behind and still count as up to date: what is under way.
+const LAG_USUAL: u64 = 1_000;
+/// Voters at most.
+const VOTERS_MAX: usize = 9;
+/// Characters of an address at most.
+const ADDRESS_CHARS_MAX: usize = 255;
+
+/// The province's group.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = Cluster)]
+pub(crate) struct ClusterBody {
+    /// The province.
+    #[schema(value_type = String, example = "44")]
+    province: Shown<ProvinceId>,
+    /// Its name.
+    #[schema(example = "Guangdong")]
+    name: &'static str,
+    /// Its name in Chinese.
+    #[schema(example = "广东")]
+    name_zh: &'static str,
+    /// The replica that tells this; only the leader knows how far the others are.
+    told_by: u64,
+    /// A number for a new replica, never used before.
+    unused_number: u64,
+    /// Number of the leader; null while there is none.
+    leader: Option<u64>,
+    /// Raft term.
+    term: u64,
+    /// The state version in force where this is told: the rules the log is decided by.
+    #[schema(example = 2)]
+    state_version: u16,
+    /// Every replica of the group.
+    replicas: Vec<ReplicaBody>,
+    /// Other provinces that this node is connected to, and the national platform (`00`).
+    provinces: Vec<ConnectedProvince>,
+    /// The replica that tells this, in detail.
+    log: LogBody,
+    /// Requests being worked on at the node that tells this.
+    requests_in_flight: usize,
+    /// Fingerprints of the secrets that all nodes of a province share, by setting: where two nodes differ, one has a wrong one.
+    #[schema(example = json!({ "password.peppers.1": "5f3c09a1" }))]
+    secrets: BTreeMap<String, String>,
+}
+
+/// A province that this node exchanges purchases with, as its settings have it.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = ConnectedProvince)]
+pub(crate) struct ConnectedProvince {
+    /// The province.
+    #[schema(value_type = String, example = "51")]
+    province: Shown<ProvinceId>,
+}
+
+/// A replica of the group.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = ClusterReplica)]
+pub(crate) struct ReplicaBody {
+    /// Its number.
+    pub(crate) node: u64,
+    /// `leader`, `follower`, `candidate`, `learner`, `stopped`, or `voter` when it is not known which.
+    #[schema(example = "leader")]
+    pub(crate) role: &'static str,
+    /// Whether it is a voter.
+    pub(crate) votes: bool,
+    /// Raft address: `host:port`.
+    pub(crate) raft_address: String,
+    /// Base URL of its public API.
+    pub(crate) http_url: String,
+    /// Last log entry it is known to have; null when this replica does not know.
+    pub(crate) replicated: Option<u64>,
+    /// Log entries it is behind; null when this replica does not know.
+    pub(crate) lag: Option<u64>,
+    /// `up_to_date`, `behind`, `unreachable` when the leader has not heard it for some elections, or `unknown`.
+    #[schema(example = "up_to_date")]
+    pub(crate) health: &'static str,
+    /// Time since the leader last heard it, in ms; null when this replica does not know.
+    #[schema(example = 40)]
+    pub(crate) silent_ms: Option<u64>,
+    /// The oldest state version its program executes; null when this replica does not know.
+    #[schema(example = 1)]
+    pub(crate) oldest_state_version: Option<u16>,
+    /// The newest one; the group is raised to what every replica executes.
+    #[schema(example = 2)]
+    pub(crate) newest_state_version: Option<u16>,
+}
+
+/// Log positions of a replica.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = ClusterLog)]
+pub(crate) struct LogBody {
+    /// Oldest log entry it still has.
+    first: u64,
+    /// Last log entry it has.
+    last: u64,
+    /// Last log entry known to be on a quorum.
+    committed: u64,
+    /// Last log entry applied.
+    applied: u64,
+    /// Last log entry in its newest snapshot.
+    snapshot: u64,
+}
+
+impl ClusterBody {
+    /// The group as this node's replica sees it.
+    pub(crate) fn new(api: &ApiState) -> Self {
+        let (province, replica, requests_in_flight) = (api.here(), &api.context.replica, api.in_flight.count());
+        let provinces =
+            api.context.peer_urls().into_keys().map(|province| ConnectedProvince { province: Shown(province) });
+        let status = &replica.watch().borrow().clone();
+        let (versions, contact) = (replica.versions(), replica.contact());
+        let replica = |node: &u64, member: &Member, votes: bool| ReplicaBody {
+            oldest_state_version: versions.executed.get(node).map(|range| range.oldest.0),
+            newest_state_version: versions.executed.get(node).map(|range| range.newest.0),
+            ..self::replica((status, &contact), *node, member, votes)
+        };
+        let voters = status.voters.iter().map(|(node, member)| replica(node, member, true));
+        let learners = status.learners.iter().map(|(node, member)| replica(node, member, false));
+        Self {
+            province: Shown(province),
+            name: province.name_en(),
+            name_zh: province.name_zh(),
+            told_by: status.node,
+            unused_number: api.context.replica.unused_number(),
+            leader: status.leader,
+            term: status.term,
+            state_version: versions.in_force.0,
+            replicas: voters.chain(learners).collect(),
+            provinces: provinces.collect(),
+            log: LogBody {
+                first: status.first_log,
+                last: status.last_log,
+                committed: status.committed,
+                applied: status.applied,
+                snapshot: status.snapshot,
+            },
+            requests_in_flight,
+            secrets: mpss_secrets::fingerprints::of(&api.context.settings),
+        }
+    }
+
+    pub(crate) fn replicas(&self) -> &[ReplicaBody] {
+        &self.replicas
+    }
+}
+
+fn replica((status, contact): (&ReplicaStatus, &Contact), node: u64, member: &Member, votes: bool) -> ReplicaBody {
+    let itself = node == status.node;
+    let replicated = if itself { Some(status.last_log) } else { status.replicated.get(&node).copied() };
+    // The commit index is what a replica has to have: the leader's last entry may still be under way.
+    let lag = replicated.map(|replicated| status.committed.saturating_sub(replicated));
+    ReplicaBody {
+        node,
+        role: match (itself, status.leader == Some(node), votes) {
+            (true, ..) => role_name(status.role),
+            (_, true, _) => "leader",
+            (.., false) => "learner",
+            _ if status.leader.is_some() => "follower",
+            _ => "voter",
+        },
+        votes,
+        raft_address: member.raft_address.clone(),
+        http_url: member.http_url.clone(),
+        replicated,
+        lag,
+        health: match lag {
+            _ if contact.hears(node) == Some(false) => "unreachable",
+            Some(lag) if lag <= LAG_USUAL => "up_to_date",
+            Some(_) => "behind",
+            None => "unknown",
+        },
+        silent_ms: contact.replicas.get(&node).map(|silent| silent.as_millis() as u64),
+        oldest_state_version: None,
+        newest_state_version: None,
+    }
+}
+
+pub(crate) const fn role_name(role: Role) -> &'static str {
+    match role {
+        Role::Leader => "leader",
+        Role::Follower => "follower",
+        Role::Candidate => "candidate",
+        Role::Learner => "learner",
+        Role::Stopped => "stopped",
+    }
+}
+
+/// Get the status of the province's cluster.
+///
+/// As its leader sees it, or as this node does when the leader can not be asked.
+#[utoipa::path(
+    get, path = "/v1/cluster", tag = "operation", operation_id = "show_cluster",
+    responses((status = 200, description = "The cluster", body = ClusterBody)),
+)]
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    call.query(&[])?;
+    let status = api.context.replica.watch().borrow().clone();
+    if let Some(leader) = leader_elsewhere(&status)
+        && !call.headers().contains_key(TO_LEADER)
+        && let Ok(answer) = api.leader.pass(&call, leader).await
+        && answer.status() == StatusCode::OK
+    {
+        return Ok(answer);
+    }
+    Ok(response::found(&ClusterBody::new(&api)))
+}
+
+pub(crate) fn leader_elsewhere(status: &ReplicaStatus) -> Option<&Member> {
+    status.leader.filter(|leader| *leader != status.node).and_then(|leader| status.voters.get(&leader))
+}
+
+/// A change of the group. Each names what is wanted, so asking again does no harm.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = ChangeMembers, example = json!({ "change": "transfer_leadership", "node": 2 }))]
+pub(crate) struct MembersAsk<'a> {
+    /// `add_learner` (with node, raft_address, http_url), `change_voters` (with voters),
+    /// `remove_learner` (with node) or `transfer_leadership` (with node).
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "add_learner")]
+    change: Str<'a>,
+    /// The replica's number.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = 4)]
+    node: Option<u64>,
+    /// Raft address: `host:port`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "10.44.0.4:8082")]
+    raft_address: Option<Str<'a>>,
+    /// Base URL of its public API.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = "uri", example = "http://10.44.0.4:8080")]
+    http_url: Option<Str<'a>>,
+    /// Exactly these are to vote; each must be in the group already.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = json!([1, 2, 4]))]
+    voters: Option<Vec<u64>>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum MembersChange {
+    AddLearner,
+    ChangeVoters,
+    RemoveLearner,
+    TransferLeadership,
+}
+
+const CHANGES: [(&str, MembersChange); 4] = [
+    ("add_learner", MembersChange::AddLearner),
+    ("change_voters", MembersChange::ChangeVoters),
+    ("remove_learner", MembersChange::RemoveLearner),
+    ("transfer_leadership", MembersChange::TransferLeadership),
+];
+
+/// Change the members of the cluster.
+///
+/// Adds or removes a replica, changes who votes, or transfers leadership. Any node forwards it to the leader.
+#[utoipa::path(
+    post, path = "/v1/cluster/members", tag = "operation", operation_id = "change_members",
+    request_body = MembersAsk<'_>,
+    responses((status = 200, description = "Done; the cluster as the leader sees it now", body = ClusterBody)),
+)]
+pub(crate) async fn change_members(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    call.key()?;
+    let ask: MembersAsk<'_> = call.json()?;
+    let change = field::choice("change", ask.change.as_str(), &CHANGES)?;
+    ask.only_what_belongs_to(change)?;
+    let permit = ask.permit(change)?;
+    if call.caller.rights().is_some() {
+        permit_group_change(&api, &call, permit).await?;
+    } else {
+        let act = if permit.of_members { Act::GroupChange } else { Act::LeaderTransfer };
+        api.note_request(&call, act, permit.change, None).await?;
+    }
+    let replica = &api.context.replica;
+    let done = match change {
+        MembersChange::AddLearner => replica.add_learner(ask.node()?, ask.member()?).await,
+        MembersChange::ChangeVoters => replica.change_voters(ask.voters()?).await,
+        MembersChange::RemoveLearner => replica.remove_learner(ask.node()?).await,
+        MembersChange::TransferLeadership => replica.transfer_leadership(ask.node()?).await,
+    };
+    match done {
+        Ok(()) => {
+            tracing::warn!(change = ask.change.as_str(), node = ask.node, voters = ?ask.voters, "the group was changed");
+            Ok(response::found(&ClusterBody::new(&api)))
+        }
+        Err(MembershipError::NotLeader(Some(leader))) => api.leader.pass(&call, &leader).await,
+        Err(MembershipError::NotLeader(None)) => {
+            Err(RequestError::Unavailable("the province has no leader now".to_owned()).into())
+        }
+        Err(MembershipError::Refused(why)) => Err(Problem::detailed(EdgeCode::ClusterChangeRefused, why)),
+        Err(MembershipError::Unknown) => Err(EdgeCode::OutcomeUnknown.into()),
+    }
+}
+
+impl MembersAsk<'_> {
+    /// The change as its approver reads it.
+    fn permit(&self, change: MembersChange) -> Result<PermitGroupChange, Problem> {
+        let whom = match change {
+            MembersChange::AddLearner => {
+                let Member { raft_address, http_url } = self.member()?;
+                format!("{} {raft_address} {http_url}", self.node()?)
+            }
+            MembersChange::ChangeVoters => format!("{:?}", self.voters()?),
+            MembersChange::RemoveLearner | MembersChange::TransferLeadership => self.node()?.to_string(),
+        };
+        let of_members = !matches!(change, MembersChange::TransferLeadership);
+        Ok(PermitGroupChange { of_members, change: format!("{} {whom}", self.change.as_str()) })
+    }
+
+    fn only_what_belongs_to(&self, change: MembersChange) -> Result<(), Problem> {
+        let given = BTreeMap::from([
+            ("node", self.node.is_some()),
+            ("raft_address", self.raft_address.is_some()),
+            ("http_url", self.http_url.is_some()),
+            ("voters", self.voters.is_some()),
+        ]);
+        let wanted: &[&str] = match change {
+            MembersChange::AddLearner => &["node", "raft_address", "http_url"],
+            MembersChange::ChangeVoters => &["voters"],
+            MembersChange::RemoveLearner | MembersChange::TransferLeadership => &["node"],
+        };
+        for (field, given) in given {
+            match (given, wanted.contains(&field)) {
+                (true, false) => {
+                    return Err(Problem::field(EdgeCode::ConflictingFields, field, "does not belong to this change"));
+                }
+                (false, true) => {
+                    return Err(Problem::field(EdgeCode::MissingField, field, "required for this change"));
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    fn node(&self) -> Result<u64, Problem> {
+        field::within("node", self.node.unwrap_or_default(), 1..=field::NUMBER_MAX)
+    }
+
+    fn member(&self) -> Result<Member, Problem> {
+        let raft_address = self.raft_address.as_ref().map_or("", Str::as_str);
+        let http_url = self.http_url.as_ref().map_or("", Str::as_str);
+        let is_address = raft_address.len() <= ADDRESS_CHARS_MAX
+            && raft_address.rsplit_once(':').is_some_and(|(host, port)| {
+                !host.is_empty()
+                    && host.bytes().all(|byte| byte.is_ascii_graphic())
+                    && port.parse::<u16>().is_ok_and(|port| port > 0)
+            });
+        if !is_address {
+            return Err(Problem::field(EdgeCode::InvalidUrl, "raft_address", "written as host:port"));
+        }
+        Ok(Member { raft_address: raft_address.to_owned(), http_url: text::url("http_url", http_url)? })
+    }
+
+    fn voters(&self) -> Result<Vec<u64>, Problem> {
+        let voters = self.voters.clone().unwrap_or_default();
+        let mut sorted = voters.clone();
+        sorted.sort_unstable();
+        sorted.dedup();
+        if sorted.is_empty() || sorted.len() > VOTERS_MAX || sorted.len() != voters.len() || sorted[0] == 0 {
+            return Err(Problem::field(
+                EdgeCode::OutOfRange,
+                "voters",
+                format!("1 to {VOTERS_MAX} different replicas"),
+            ));
+        }
+        Ok(voters)
+    }
+}

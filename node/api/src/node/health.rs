@@ -1,0 +1,98 @@
+//! Health checks: liveness, readiness and detailed status of this node.
+
+use axum::body::Body;
+use axum::extract::State;
+use axum::http::HeaderValue;
+use axum::http::header::CONTENT_TYPE;
+use axum::response::Response;
+use mpss_cluster::Role;
+use mpss_http::{EdgeCode, Problem, response};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::cluster::role_name;
+use crate::access::{Route, route};
+use crate::api_request::Answer;
+use crate::api_state::ApiState;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![route!(live, HealthRead), route!(ready, HealthRead), route!(metrics, MetricsRead)]
+}
+
+/// A node that lives.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = Health)]
+pub(crate) struct HealthBody {
+    /// `ok` of a process that runs, `ready` of a node that can serve.
+    #[schema(example = "ok")]
+    status: &'static str,
+    /// Raft role of the node's replica.
+    #[schema(example = "follower")]
+    role: &'static str,
+}
+
+/// Liveness check.
+///
+/// Answers as long as the node's replica runs.
+#[utoipa::path(
+    get, path = "/healthz", tag = "operation", operation_id = "health",
+    responses((status = 200, description = "The node is alive", body = HealthBody)),
+)]
+pub(crate) async fn live(State(api): State<ApiState>) -> Answer {
+    let role = api.context.replica.watch().borrow().role;
+    if role == Role::Stopped {
+        return Err(Problem::detailed(EdgeCode::NotReady, "the replica has stopped"));
+    }
+    Ok(response::found(&HealthBody { status: "ok", role: role_name(role) }))
+}
+
+/// Readiness check.
+///
+/// Answers 200 when the node can work: its province has a leader who hears a quorum, this node hears the leader, and a number
+/// plan is in force.
+#[utoipa::path(
+    get, path = "/readyz", tag = "operation", operation_id = "ready",
+    responses((status = 200, description = "The node is ready", body = HealthBody)),
+)]
+pub(crate) async fn ready(State(api): State<ApiState>) -> Answer {
+    let (role, leader) = {
+        let changes = api.context.replica.watch();
+        let status = changes.borrow();
+        (status.role, status.leader)
+    };
+    let not_ready = |why: &'static str| Err(Problem::detailed(EdgeCode::NotReady, why));
+    if role == Role::Stopped {
+        return not_ready("the replica has stopped");
+    }
+    if leader.is_none() {
+        return not_ready("the province has no leader now");
+    }
+    if !api.context.replica.contact().is_led {
+        return not_ready(if role == Role::Leader {
+            "this node leads and hears no quorum of its group"
+        } else {
+            "this node does not hear the leader"
+        });
+    }
+    if api.context.replica.read(|state| state.plan().epoch) == 0 {
+        return not_ready("no number plan is in force yet");
+    }
+    if api.context.settings.auth.is_development()
+        && !api.context.replica.read(mpss_core::staff::built_in::is_provisioned)
+    {
+        return not_ready("the built-in users do not exist yet");
+    }
+    Ok(response::found(&HealthBody { status: "ready", role: role_name(role) }))
+}
+
+/// Metrics in Prometheus' text format.
+#[utoipa::path(
+    get, path = "/metrics", tag = "operation", operation_id = "metrics",
+    responses((status = 200, description = "Metrics", body = String, content_type = "text/plain")),
+)]
+pub(crate) async fn metrics(State(api): State<ApiState>) -> Response {
+    let mut response = Response::new(Body::from((api.options.metrics_text)()));
+    let media = HeaderValue::from_static("text/plain; version=0.0.4; charset=utf-8");
+    response.headers_mut().insert(CONTENT_TYPE, media);
+    response
+}

@@ -1,0 +1,6 @@
+//! Operation of a node: health checks, cluster membership and the status page.
+
+pub(crate) mod cluster;
+pub(crate) mod health;
+pub(crate) mod leader;
+pub(crate) mod status_page;

@@ -1,0 +1,184 @@
+//! The operator's status page at `/`: the group, the day, the books. Works without script and on a small screen.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use askama::Template;
+use axum::body::Body;
+use axum::extract::State;
+use axum::http::header::{CONTENT_SECURITY_POLICY, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};
+use axum::http::{HeaderValue, StatusCode};
+use axum::response::{IntoResponse, Response};
+use mpss_core::amount::{Yuan, YuanSum};
+use mpss_domain::cold::Sales;
+use mpss_domain::{BusinessDay, LogTime, RowCounts, State as ProvinceState};
+use parking_lot::Mutex;
+
+use super::cluster::{ClusterBody, ReplicaBody};
+use crate::access::{Route, route};
+use crate::api_state::ApiState;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![route!(show, GroupLook)]
+}
+
+/// Pages of the public API load nothing, run nothing and are nobody's frame.
+const POLICY: HeaderValue =
+    HeaderValue::from_static("default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'; base-uri 'none'");
+
+/// A page as an answer.
+pub(crate) fn html(page: &impl Template) -> Response {
+    let Ok(text) = page.render() else { return StatusCode::INTERNAL_SERVER_ERROR.into_response() };
+    let mut response = Response::new(Body::from(text));
+    let headers = response.headers_mut();
+    headers.insert(CONTENT_TYPE, HeaderValue::from_static("text/html; charset=utf-8"));
+    headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+    headers.insert(CONTENT_SECURITY_POLICY, POLICY);
+    response
+}
+
+#[derive(Template)]
+#[template(path = "node.html")]
+struct NodePage<'a> {
+    province: String,
+    zh: &'static str,
+    en: &'static str,
+    /// The node that shows the page.
+    told_by: u64,
+    replicas: &'a [ReplicaBody],
+    term: u64,
+    version: String,
+    index: u64,
+    today: Today,
+    wallets: String,
+    /// Some replicas are only known to the leader.
+    explains: bool,
+    balanced: bool,
+    groups: Vec<Group>,
+    counts: RowCounts,
+}
+
+/// Business of the current day (China time).
+#[derive(Debug, Clone, Default)]
+struct Today {
+    orders: u64,
+    /// Delivered and not given back, in yuan.
+    sold: String,
+}
+
+/// The day's business and when it was counted: whoever asks all the time does not have all orders of the day counted
+/// all the time.
+#[derive(Debug, Default)]
+pub(crate) struct Recent(Mutex<Option<(Duration, Today)>>);
+
+impl Recent {
+    /// A count is shown for so long before it is made anew.
+    const GOOD: Duration = Duration::from_secs(5);
+
+    fn today(&self, state: &ProvinceState, wall: LogTime, now: Duration) -> Today {
+        let mut last = self.0.lock();
+        match &*last {
+            Some((counted, today)) if now.saturating_sub(*counted) < Self::GOOD => today.clone(),
+            _ => {
+                let today = Today::of(state, state.now().max(wall).business_day());
+                *last = Some((now, today.clone()));
+                today
+            }
+        }
+    }
+}
+
+impl Today {
+    fn of(state: &ProvinceState, day: BusinessDay) -> Self {
+        let Sales { orders, sold } = state.sales_on(day, None);
+        Self { orders, sold: Yuan(sold).to_string() }
+    }
+}
+
+/// Accounts of the books of one kind.
+struct Group {
+    zh: &'static str,
+    en: &'static str,
+    /// In yuan, with its side.
+    balance: String,
+    /// Each account with its balance, where there are several.
+    lines: Vec<(String, String)>,
+}
+
+/// What accounts of the books are called, by the first part of their names.
+const KINDS: [(&str, &str, &str); 14] = [
+    ("wallets", "用户余额", "Subscribers' wallets"),
+    ("sp_payable", "应付商户", "Payable to merchants"),
+    ("due_to", "应付外省及平台", "Payable to provinces and platforms"),
+    ("due_from", "应收外省", "Receivable from provinces"),
+    ("agent_cash", "代理点现金", "Cash at agents"),
+    ("rail_held", "渠道预扣", "Held at banks and carriers"),
+    ("rail_clearing", "渠道应收", "Receivable from banks and carriers"),
+    ("rail_returning", "渠道退回中", "On its way back to subscribers"),
+    ("suspense", "挂账", "Suspense"),
+    ("prize_pool", "奖池", "Prize pools"),
+    ("settlement_account", "结算账户", "Settlement account"),
+    ("awards_pending", "派奖处理中", "Prizes under way"),
+    ("awards_waiting", "待领奖金", "Prizes not collected yet"),
+    ("tax_payable", "代扣税款", "Tax withheld"),
+];
+
+/// A balance in yuan on its side of the books.
+fn balance(debit: i128, credit: i128) -> String {
+    let (side, amount) = if debit > credit { ("借 Dr", debit - credit) } else { ("贷 Cr", credit - debit) };
+    if amount == 0 { "0.00".to_owned() } else { format!("{side} {}", YuanSum(amount)) }
+}
+
+fn groups(state: &ProvinceState) -> Vec<Group> {
+    let mut kinds = BTreeMap::<usize, (i128, i128, Vec<(String, String)>)>::new();
+    for line in state.trial_balance().lines {
+        let (kind, whose) = line.name.split_once(':').unwrap_or((&line.name, ""));
+        let place = KINDS.iter().position(|(name, ..)| *name == kind).unwrap_or(KINDS.len());
+        let group = kinds.entry(place).or_default();
+        (group.0, group.1) = (group.0 + line.debit, group.1 + line.credit);
+        if !whose.is_empty() {
+            let sp = whose.parse().ok().and_then(|sp| state.sp(sp)).map(|sp| sp.name.clone());
+            let province = || whose.parse().ok().map(|province: mpss_domain::ProvinceId| province.name_zh().to_owned());
+            let name = sp.or_else(province).unwrap_or_else(|| whose.to_owned());
+            group.2.push((name, balance(line.debit, line.credit)));
+        }
+    }
+    let named = kinds.into_iter().map(|(place, (debit, credit, lines))| {
+        let (_, zh, en) = KINDS.get(place).copied().unwrap_or(("", "其他", "Other"));
+        Group { zh, en, balance: balance(debit, credit), lines }
+    });
+    named.collect()
+}
+
+/// Status page for operators.
+///
+/// The cluster and the books.
+#[utoipa::path(
+    get, path = "/", tag = "operation", operation_id = "page",
+    responses((status = 200, description = "HTML page", body = String, content_type = "text/html")),
+)]
+pub(crate) async fn show(State(api): State<ApiState>) -> Response {
+    let term = api.context.replica.watch().borrow().term;
+    let cluster = ClusterBody::new(&api);
+    // This replica's own view: the page must also show when there is no leader to ask.
+    let state = api.context.replica.view();
+    let books = state.trial_balance();
+    let in_wallets = books.lines.iter().filter(|line| line.name == "wallets").map(|line| line.credit - line.debit);
+    let (zh, en) = (api.here().name_zh(), api.here().name_en());
+    html(&NodePage {
+        province: api.here().to_string(),
+        zh,
+        en,
+        told_by: api.context.replica.watch().borrow().node,
+        replicas: cluster.replicas(),
+        term,
+        version: state.version().to_string(),
+        index: state.index(),
+        today: api.today.today(&state, api.wall(), api.context.seams.clock.monotonic()),
+        wallets: YuanSum(in_wallets.sum()).to_string(),
+        explains: cluster.replicas().iter().any(|replica| replica.health == "unknown"),
+        balanced: books.debits == books.credits,
+        groups: groups(&state),
+        counts: state.row_counts(),
+    })
+}

@@ -1,0 +1,198 @@
+//! What the platform asks of SPs, for the OpenAPI document: notices of orders to deliver or cancel, and bill queries. They are
+//! sent by `mpss_gateways::sp`; a test holds the two together.
+
+use utoipa::openapi::OpenApi as Document;
+use utoipa::{OpenApi, ToSchema};
+
+/// Orders to deliver or to cancel.
+#[derive(ToSchema)]
+#[schema(as = Notices)]
+#[allow(dead_code, reason = "described, never made")]
+struct Notices {
+    /// One or more, each of its own order.
+    notices: Vec<Notice>,
+}
+
+/// One order to deliver or to cancel.
+#[derive(ToSchema)]
+#[schema(as = Notice)]
+#[allow(dead_code, reason = "described, never made")]
+struct Notice {
+    /// The same on every repetition: what was done once is answered again, not done again.
+    #[schema(example = "44-1234")]
+    notice_id: String,
+    /// Number of the event that tells the same at `GET /v1/sp/events`.
+    #[schema(example = 34)]
+    event_number: Option<u64>,
+    /// `deliver`: it is paid; or `cancel`: do not deliver, or take back.
+    #[schema(example = "deliver")]
+    kind: String,
+    /// The order.
+    #[schema(example = "O20260101120000000-44-00001")]
+    order_id: String,
+    /// Your id.
+    #[schema(example = "S20260101120000000-44-00001")]
+    sp_id: String,
+    /// The product.
+    #[schema(example = "G20260101120000000-44-00001")]
+    product_id: String,
+    /// Its title.
+    #[schema(example = "电影票")]
+    title: String,
+    /// `bill_payment`, `lottery`, `card_sale`, `shopping`, `pay_per_use` or `ticketing`.
+    #[schema(example = "ticketing")]
+    application: String,
+    /// Number of pieces.
+    #[schema(minimum = 1, example = 2)]
+    quantity: u32,
+    /// Amount paid, in yuan.
+    #[schema(example = "70.00")]
+    amount: String,
+    /// The bill that it pays.
+    #[schema(example = "E-2026-10-008650")]
+    bill_number: Option<String>,
+    /// The draw that the bet is for.
+    #[schema(example = "26130")]
+    draw_id: Option<String>,
+    /// Name, phone and address to ship to; absent when nothing is shipped.
+    #[schema(value_type = Recipient, required = false)]
+    recipient: Option<Recipient>,
+    /// Province that sold it.
+    #[schema(example = "44")]
+    serving_province: String,
+    /// The buyer's number with its middle hidden.
+    #[schema(example = "189****5678")]
+    msisdn_masked: String,
+    /// Without an answer by then the order is reversed.
+    #[schema(format = DateTime)]
+    deliver_by: String,
+}
+
+/// Recipient of goods.
+#[derive(ToSchema)]
+#[schema(as = NoticeRecipient)]
+#[allow(dead_code, reason = "described, never made")]
+struct Recipient {
+    /// Name.
+    #[schema(example = "王芳")]
+    name: String,
+    /// Telephone number.
+    #[schema(example = "02088886666")]
+    phone: String,
+    /// Postal address.
+    #[schema(example = "广州市天河区五山路381号")]
+    address: String,
+}
+
+/// The SP's answers.
+#[derive(ToSchema)]
+#[schema(as = NoticeAnswers)]
+#[allow(dead_code, reason = "described, never made")]
+struct Answers {
+    /// One for each order; an order without one is asked about again.
+    answers: Vec<NoticeAnswer>,
+}
+
+/// The SP's answer about one order.
+#[derive(ToSchema)]
+#[schema(as = NoticeAnswer)]
+#[allow(dead_code, reason = "described, never made")]
+struct NoticeAnswer {
+    /// The order.
+    #[schema(example = "O20260101120000000-44-00001")]
+    order_id: String,
+    /// `accepted`: delivered, or cancelled; or `refused`: the buyer gets the money back.
+    #[schema(example = "accepted")]
+    result: String,
+}
+
+/// A question about a bill.
+#[derive(ToSchema)]
+#[schema(as = BillQuestion)]
+#[allow(dead_code, reason = "described, never made")]
+struct BillQuestion {
+    /// The bill.
+    bill_query: BillQuery,
+}
+
+/// The bill that is asked about.
+#[derive(ToSchema)]
+#[schema(as = BillQuery)]
+#[allow(dead_code, reason = "described, never made")]
+struct BillQuery {
+    /// Your id.
+    #[schema(example = "S20260101120000000-44-00001")]
+    sp_id: String,
+    /// The product that pays such bills.
+    #[schema(example = "G20260101120000000-44-00001")]
+    product_id: String,
+    /// Number of the bill, as the payer has typed it.
+    #[schema(example = "E-2026-10-008650")]
+    bill_number: String,
+}
+
+/// The SP's answer about a bill.
+#[derive(ToSchema)]
+#[schema(as = BillAnswer)]
+#[allow(dead_code, reason = "described, never made")]
+struct BillAnswer {
+    /// Status of the bill, with its amount while it is due.
+    bill: BillStanding,
+}
+
+/// Status of a bill; issued by the SP.
+#[derive(ToSchema)]
+#[schema(as = BillStanding)]
+#[allow(dead_code, reason = "described, never made")]
+struct BillStanding {
+    /// `due`, `paid` or `unknown`.
+    #[schema(example = "due")]
+    status: String,
+    /// In yuan; of a bill that is due.
+    #[schema(example = "86.50")]
+    amount: Option<String>,
+    /// Name of the customer, as far as it may be shown.
+    #[schema(example = "李*")]
+    payer: Option<String>,
+    /// Billing period.
+    #[schema(example = "2026-10")]
+    period: Option<String>,
+    /// Your number of the customer, the same from bill to bill: who has paid one with the password pays the next without.
+    #[schema(example = "C-771")]
+    customer: Option<String>,
+}
+
+/// Orders to deliver or cancel (发货通知、撤销通知).
+///
+/// Posted to your notice URL, signed with the platform's key (`GET /v1/keys`), and repeated until each order is answered. Answer
+/// within seconds; what takes longer is accepted first.
+#[utoipa::path(
+    post, path = "notices", tag = "sp", operation_id = "receive_notices",
+    request_body = Notices,
+    responses((status = 200, description = "Answered", body = Answers)),
+)]
+#[allow(dead_code, reason = "described, never called")]
+fn notices() {}
+
+/// Bill query (账单查询).
+///
+/// Posted to the same URL when a subscriber looks up a bill; of SPs that have bills.
+#[utoipa::path(
+    post, path = "bill_query", tag = "sp", operation_id = "answer_bill_query",
+    request_body = BillQuestion,
+    responses((status = 200, description = "Answered", body = BillAnswer)),
+)]
+#[allow(dead_code, reason = "described, never called")]
+fn bill_query() {}
+
+#[derive(OpenApi)]
+#[openapi(paths(notices, bill_query))]
+struct Webhooks;
+
+/// Adds them to the document.
+pub(crate) fn describe(document: &mut Document) {
+    let webhooks = Webhooks::openapi();
+    document.webhooks = Some(webhooks.paths);
+    let schemas = webhooks.components.map(|components| components.schemas).unwrap_or_default();
+    document.components.get_or_insert_default().schemas.extend(schemas);
+}

@@ -1,0 +1,157 @@
+//! The catalogue: products that a subscriber may buy here and now, and why the rest is hidden. The rule is the domain's
+//! one function, the same that sells.
+
+use axum::extract::State;
+use mpss_core::request_error::RequestError;
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::number_plan::visibility::visible;
+use mpss_domain::products::{Product, ProductStatus};
+use mpss_domain::{Msisdn, ProvinceId, Refusal};
+use mpss_http::validation::field::{self, Shown};
+use mpss_http::{EdgeCode, Problem, response};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::national_cache::CatalogueProduct;
+use crate::access::{Route, route};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![route!(show, CatalogueRead)]
+}
+
+/// Products available to a subscriber.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = Catalogue)]
+pub(crate) struct CatalogueBody {
+    /// The subscriber's number.
+    #[schema(value_type = String, example = "18912345678")]
+    msisdn: Shown<Msisdn>,
+    /// The subscriber's home province.
+    #[schema(value_type = String, example = "51")]
+    home_province: Shown<ProvinceId>,
+    /// The province the subscriber is in now.
+    #[schema(value_type = String, example = "44")]
+    location: Shown<ProvinceId>,
+    /// Available products: those of the province that is asked, then national ones.
+    products: Vec<CatalogueProduct>,
+    /// False when no national goods are known here and the national platform did not answer, so that they are missing.
+    complete: bool,
+    /// How far the national platform's changes are known here: the number of the newest one that was taken.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    national_upto: Option<u64>,
+    /// With `explain=true`: this province's other products, and why they are hidden.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    hidden: Option<Vec<HiddenProduct>>,
+    /// Position in the province's log that this shows.
+    log_index: u64,
+}
+
+/// A product that is hidden from the subscriber.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = HiddenProduct)]
+pub(crate) struct HiddenProduct {
+    /// The product.
+    #[serde(flatten)]
+    product: CatalogueProduct,
+    /// The stable name of the reason.
+    #[schema(example = "roaming_is_for_visitors")]
+    because: &'static str,
+    /// The reason in words.
+    reason: &'static str,
+}
+
+/// List the products available to a subscriber.
+///
+/// Here and now, by home province and location.
+#[utoipa::path(
+    get, path = "/v1/catalogue", tag = "catalogue", operation_id = "show_catalogue",
+    params(
+        ("msisdn" = String, Query, description = "The subscriber's number", example = "18912345678"),
+        ("location" = Option<String>, Query, description = "Where the subscriber is now; the province of the node that is asked when not given", example = "44"),
+        ("explain" = Option<bool>, Query, description = "Also list products that are hidden, with the reason"),
+    ),
+    responses((status = 200, description = "Products available", body = CatalogueBody)),
+)]
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let query = call.query(&["msisdn", "location", "explain"])?;
+    let msisdn = field::msisdn("msisdn", query.required("msisdn")?)?;
+    let location = query.get("location").map_or(Ok(api.here()), |province| field::province("location", province))?;
+    let explain = query.flag("explain")?;
+    if !call.is_forwarded() {
+        api.admit(msisdn.number())?;
+    }
+    let view = api.context.replica.read_linearizable(mpss_domain::State::clone).await.map_err(RequestError::from)?;
+    if view.plan().epoch == 0 {
+        return Err(Problem::detailed(EdgeCode::Unavailable, "no number plan is in force yet"));
+    }
+    let belonging = view
+        .plan()
+        .home_of(msisdn, view.now().max(api.wall()))
+        .map_err(|refusal| Problem::refused(refusal).blaming("msisdn"))?;
+    let (mut products, mut hidden) = (Vec::new(), Vec::new());
+    for product in view.products().filter(|product| product.status != ProductStatus::Deleted) {
+        let hides = hidden_because(&view, product, belonging.home, location);
+        match hides {
+            None => products.push(shown(&view, product)),
+            // Goods that are not on sale are their SP's business.
+            Some(_) if product.status != ProductStatus::Published => {}
+            Some((because, reason)) if explain => {
+                hidden.push(HiddenProduct { product: shown(&view, product), because, reason });
+            }
+            Some(_) => {}
+        }
+    }
+    let mut complete = true;
+    if !api.here().is_national() {
+        match api.national_goods(&view, msisdn).await {
+            Some(goods) => products.extend(goods),
+            None => complete = false,
+        }
+    }
+    Ok(response::found(&CatalogueBody {
+        msisdn: Shown(msisdn),
+        home_province: Shown(belonging.home),
+        location: Shown(location),
+        products,
+        complete,
+        national_upto: Some(view.national_goods_upto()).filter(|upto| *upto > 0),
+        hidden: explain.then_some(hidden),
+        log_index: view.index(),
+    }))
+}
+
+fn hidden_because(
+    state: &mpss_domain::State,
+    product: &Product,
+    home: ProvinceId,
+    location: ProvinceId,
+) -> Option<(&'static str, &'static str)> {
+    let refused = |refusal: Refusal| Some((refusal.code(), refusal.text_en()));
+    if product.status != ProductStatus::Published {
+        return refused(Refusal::ProductNotPublished);
+    }
+    if state.sp(product.terms().sp).is_none_or(|sp| sp.suspended) {
+        return refused(Refusal::SpSuspended);
+    }
+    let hidden = visible(product.terms().scope, state.province(), home, location).err()?;
+    Some((hidden.name(), hidden.explain()))
+}
+
+fn shown(state: &mpss_domain::State, product: &Product) -> CatalogueProduct {
+    let terms = product.terms();
+    CatalogueProduct {
+        product_id: product.id.to_string(),
+        province: product.id.province().unwrap_or(ProvinceId::NATIONAL).to_string(),
+        sp_id: terms.sp.to_string(),
+        sp_name: state.sp(terms.sp).map_or_else(String::new, |sp| sp.name.clone()),
+        title: terms.title.clone(),
+        application: terms.application.name().to_owned(),
+        scope: terms.scope.name().to_owned(),
+        price: terms.price.to_string(),
+        delivery_deadline_ms: terms.delivery_deadline_ms,
+        version: u32::try_from(product.versions.len()).ok(),
+        sold_out: state.stock(product.id).is_some_and(|stock| stock.in_stock == 0),
+    }
+}

@@ -1,0 +1,43 @@
+//! Replication of national products to the provinces: the national platform tells what has changed since a number, and
+//! a province's leader asks (product §3).
+
+use axum::extract::State;
+use mpss_core::national_goods::ChangesBody;
+use mpss_core::request_error::RequestError;
+use mpss_domain::products::national_goods::CHANGES_PER_TAKE_MAX;
+use mpss_domain::{ProvinceId, State as ProvinceState};
+use mpss_http::{EdgeCode, Problem, response};
+
+use crate::access::{Route, route};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![route!(show, CatalogueRead)]
+}
+
+/// List changes to national products.
+///
+/// Since a given number. A province forwards the request to the national platform.
+#[utoipa::path(
+    get, path = "/v1/national-goods", tag = "catalogue", operation_id = "list_national_goods_changes",
+    params(
+        ("after" = Option<u64>, Query, description = "Changes after this number, 0 to 9223372036854775807; 0 when not given"),
+        ("limit" = Option<u32>, Query, description = "Changes at most, 1 to 500; 500 when not given"),
+    ),
+    responses((status = 200, description = "Changes", body = ChangesBody)),
+)]
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let query = call.query(&["after", "limit"])?;
+    let limit = query.limit("limit", CHANGES_PER_TAKE_MAX, CHANGES_PER_TAKE_MAX)?;
+    let number = |text: &str| {
+        let known = text.parse().ok().filter(|number| i64::try_from(*number).is_ok());
+        known.ok_or_else(|| Problem::field(EdgeCode::OutOfRange, "after", "the number of a change"))
+    };
+    let after: u64 = query.get("after").map_or(Ok(0), number)?;
+    if !api.here().is_national() {
+        return api.pass_on(&call, ProvinceId::NATIONAL).await;
+    }
+    let look = |state: &ProvinceState| ChangesBody::of(state, after, limit);
+    Ok(response::found(&api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?))
+}

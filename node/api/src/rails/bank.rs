@@ -1,0 +1,413 @@
+//! The bank's interface (product §5, 6.1.2 and 6.1.3): the bank binds and unbinds cards, pushes top-ups in, and freezes
+//! accounts. Every request is signed with the key agreed with it.
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use mpss_core::amount::Yuan;
+use mpss_core::home::ConfirmBinding;
+use mpss_core::request_error::RequestError;
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::rails::funding::{Binding, BindingStatus, Card};
+use mpss_domain::{AccountId, BindingId, BindingRequestId, Msisdn, Outcome, Refusal, State as ProvinceState, TopUpId};
+use mpss_http::validation::amount::amount;
+use mpss_http::validation::field::{self, Shown};
+use mpss_http::validation::json::{Secret, Str};
+use mpss_http::validation::text;
+use mpss_http::{EdgeCode, Problem, response};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::access::credential::Credential;
+use crate::access::{Route, route};
+use crate::accounts::{account_answer, of_path, unexpected};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        route!(bind, Credential::Bank),
+        route!(show, Credential::Bank),
+        route!(unbind, Credential::Bank),
+        route!(freeze, Credential::Bank),
+        route!(unfreeze, Credential::Bank),
+        route!(push, Credential::Bank),
+        route!(confirm, AccountUse),
+    ]
+}
+
+/// A request to bind a card.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = BindCard)]
+pub(crate) struct BindAsk<'a> {
+    /// The subscriber's number.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "18912345678")]
+    msisdn: Str<'a>,
+    /// The bank's institution code: 8 to 11 digits.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "01020000")]
+    bank: Str<'a>,
+    /// What stands for the card between the bank and us, never the card's own number: 13 to 19 digits.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "6200000000000000001")]
+    card_token: Str<'a>,
+    /// The card's last four digits, as the subscriber may be shown them.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "1234")]
+    card_last_four: Str<'a>,
+    /// `real_time` or `pre_freeze`.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "pre_freeze")]
+    mode: Str<'a>,
+    /// The bank has checked that the number is the card holder's.
+    holder_checked: bool,
+    /// The wish of the subscriber that this answers, when it answers one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "Q20260101120000000-44-00001")]
+    wish_id: Option<Str<'a>>,
+}
+
+const MODES: [(&str, bool); 2] = [("real_time", false), ("pre_freeze", true)];
+
+/// A binding, as the bank sees it.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = Binding)]
+pub(crate) struct BindingBody {
+    /// Its id.
+    #[schema(value_type = String, example = "B20260101120000000-44-00001")]
+    binding_id: Shown<BindingId>,
+    /// `waiting`, `active`, `refused`, `lapsed` or `ended`.
+    #[schema(example = "waiting")]
+    status: &'static str,
+    /// The subscriber's number.
+    #[schema(value_type = String, example = "18912345678")]
+    msisdn: Shown<Msisdn>,
+    /// The card's last four digits.
+    #[schema(example = "1234")]
+    card_last_four: String,
+    /// The account on it, once it is active.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "A20260101120000000-44-00001")]
+    account_id: Option<Shown<AccountId>>,
+    /// Position in the home province's log that this shows.
+    log_index: u64,
+}
+
+impl BindingBody {
+    fn new(binding: &Binding, log_index: u64) -> Self {
+        let account_id = match binding.status {
+            BindingStatus::Active(account) => Some(Shown(account)),
+            _ => None,
+        };
+        Self {
+            binding_id: Shown(binding.id),
+            status: binding.status.name(),
+            msisdn: Shown(binding.msisdn),
+            card_last_four: binding.card.last_four.clone(),
+            account_id,
+            log_index,
+        }
+    }
+}
+
+pub(crate) fn digits<'a>(
+    name: &'static str,
+    text: &'a str,
+    lengths: std::ops::RangeInclusive<usize>,
+) -> Result<&'a str, Problem> {
+    if lengths.contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit()) {
+        return Ok(text);
+    }
+    let what = format!("{} to {} digits", lengths.start(), lengths.end());
+    Err(Problem::field(EdgeCode::InvalidText, name, what))
+}
+
+/// A card as the bank tells of it.
+pub(crate) fn card(bank: &Str<'_>, token: &Str<'_>, last_four: &Str<'_>, mode: &Str<'_>) -> Result<Card, Problem> {
+    Ok(Card {
+        bank: digits("bank", bank.as_str(), 8..=11)?.to_owned(),
+        token: digits("card_token", token.as_str(), 13..=19)?.to_owned(),
+        last_four: digits("card_last_four", last_four.as_str(), 4..=4)?.to_owned(),
+        pre_freeze: field::choice("mode", mode.as_str(), &MODES)?,
+    })
+}
+
+/// Bind a card to a number.
+///
+/// The subscriber is sent a code to confirm it with. Called by the bank.
+#[utoipa::path(
+    post, path = "/v1/bank/bindings", tag = "bank", operation_id = "bind_card",
+    request_body = BindAsk<'_>,
+    responses((status = 201, description = "The subscriber is asked", body = BindingBody)),
+)]
+pub(crate) async fn bind(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let key = call.key()?;
+    let ask: BindAsk<'_> = call.json()?;
+    let msisdn = field::msisdn("msisdn", ask.msisdn.as_str())?;
+    if !ask.holder_checked {
+        return Err(Problem::field(
+            EdgeCode::InvalidChoice,
+            "holder_checked",
+            "a card is bound to its holder's number",
+        ));
+    }
+    let card = card(&ask.bank, &ask.card_token, &ask.card_last_four, &ask.mode)?;
+    let binding_request =
+        ask.wish_id.as_ref().map(|id| field::id::<BindingRequestId>("wish_id", id.as_str())).transpose()?;
+    if let Some(elsewhere) = api.home_elsewhere(msisdn)? {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let request = call.request(key, &ask);
+    let reply = match binding_request {
+        Some(binding_request) => {
+            api.home.bind_requested_card(request, binding_request, msisdn, card).await.map_err(of_binding_request)?
+        }
+        None => api.home.bind_card(request, msisdn, card).await?,
+    };
+    let Outcome::Binding(id) = reply.outcome else { return Err(unexpected(&reply)) };
+    let body = BindingBody {
+        binding_id: Shown(id),
+        status: BindingStatus::Waiting.name(),
+        msisdn: Shown(msisdn),
+        card_last_four: ask.card_last_four.as_str().to_owned(),
+        account_id: None,
+        log_index: reply.index,
+    };
+    Ok(response::created(&body, &reply, &format!("/v1/bank/bindings/{id}")))
+}
+
+/// The wish is named by a field, all else by what the wish is about.
+fn of_binding_request(not_done: RequestError) -> Problem {
+    let problem = Problem::from(not_done);
+    if problem.code().starts_with("wish_") { problem.blaming("wish_id") } else { problem }
+}
+
+/// Get a card binding.
+///
+/// Called by the bank.
+#[utoipa::path(
+    get, path = "/v1/bank/bindings/{id}", tag = "bank", operation_id = "show_binding",
+    params(
+        ("id" = String, Path, description = "The binding", example = "B20260101120000000-44-00001"),
+    ),
+    responses((status = 200, description = "The binding", body = BindingBody)),
+)]
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    call.query(&[])?;
+    let id: BindingId = call.id()?;
+    if let Some(elsewhere) = api.elsewhere(id.province()) {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let look = |state: &ProvinceState| state.binding(id).map(|binding| BindingBody::new(binding, state.index()));
+    let found = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
+    Ok(response::found(&found.ok_or_else(|| Problem::refused(Refusal::BindingNotFound).of_path())?))
+}
+
+/// End a card binding.
+///
+/// The account on the card is closed. Called by the bank.
+#[utoipa::path(
+    post, path = "/v1/bank/bindings/{id}/end", tag = "bank", operation_id = "unbind_card",
+    params(
+        ("id" = String, Path, description = "The binding", example = "B20260101120000000-44-00001"),
+    ),
+    responses((status = 200, description = "Ended", body = BindingEndedBody)),
+)]
+pub(crate) async fn unbind(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (key, id): (_, BindingId) = (call.key()?, call.id()?);
+    call.no_body()?;
+    if let Some(elsewhere) = api.elsewhere(id.province()) {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let reply = api.home.unbind_card(call.request(key, &()), id).await.map_err(of_path)?;
+    let body = BindingEndedBody { binding_id: Shown(id), log_index: reply.index };
+    Ok(response::changed(StatusCode::OK, &body, &reply))
+}
+
+/// A binding that ended.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = BindingEnded)]
+pub(crate) struct BindingEndedBody {
+    /// Its id.
+    #[schema(value_type = String, example = "B20260101120000000-44-00001")]
+    binding_id: Shown<BindingId>,
+    /// Position in the home province's log.
+    log_index: u64,
+}
+
+/// A top-up that the bank pushes.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = PushTopUp)]
+pub(crate) struct PushAsk<'a> {
+    /// Number of the virtual account's owner.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "18912345678")]
+    msisdn: Str<'a>,
+    /// Amount in yuan.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "50.00")]
+    amount: Str<'a>,
+    /// The bank's own number of it, by which it is found in the bank's file.
+    #[serde(borrow, default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "20260101000042")]
+    bank_reference: Option<Str<'a>>,
+}
+
+/// Money that was pushed in.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = PushedTopUp)]
+pub(crate) struct PushedBody {
+    /// The top-up.
+    #[schema(value_type = String, example = "U20260101120000000-44-00001")]
+    top_up_id: Shown<TopUpId>,
+    /// Amount in yuan.
+    #[schema(value_type = String, example = "50.00")]
+    amount: Yuan,
+    /// Position in the home province's log.
+    log_index: u64,
+}
+
+/// Push a top-up into a virtual account (划账充值).
+///
+/// Called by the bank.
+#[utoipa::path(
+    post, path = "/v1/bank/top-ups", tag = "bank", operation_id = "push_top_up",
+    request_body = PushAsk<'_>,
+    responses((status = 201, description = "Credited", body = PushedBody)),
+)]
+pub(crate) async fn push(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let key = call.key()?;
+    let ask: PushAsk<'_> = call.json()?;
+    let msisdn = field::msisdn("msisdn", ask.msisdn.as_str())?;
+    let money = amount("amount", ask.amount.as_str())?;
+    let reference = ask.bank_reference.as_ref().map(|text| text::code("bank_reference", text.as_str())).transpose()?;
+    if let Some(elsewhere) = api.home_elsewhere(msisdn)? {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let reply = api.home.push_top_up(call.request(key, &ask), msisdn, money, reference).await?;
+    let Outcome::ToppedUp { top_up, amount, .. } = reply.outcome else { return Err(unexpected(&reply)) };
+    let body = PushedBody { top_up_id: Shown(top_up), amount: Yuan(amount), log_index: reply.index };
+    Ok(response::changed(StatusCode::CREATED, &body, &reply))
+}
+
+/// A request to freeze an account.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = FreezeByBank)]
+pub(crate) struct FreezeAsk<'a> {
+    /// It is unfrozen by itself then (RFC 3339).
+    #[serde(borrow, default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    until: Option<Str<'a>>,
+}
+
+/// Freeze the account on a card (账户冻结).
+///
+/// Called by the bank.
+#[utoipa::path(
+    post, path = "/v1/bank/bindings/{id}/freeze", tag = "bank", operation_id = "freeze_by_bank",
+    params(
+        ("id" = String, Path, description = "The binding", example = "B20260101120000000-44-00001"),
+    ),
+    request_body = FreezeAsk<'_>,
+    responses((status = 200, description = "Frozen", body = crate::accounts::account_response::AccountBody)),
+)]
+pub(crate) async fn freeze(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (key, id): (_, BindingId) = (call.key()?, call.id()?);
+    let ask: FreezeAsk<'_> = call.json()?;
+    let until = ask.until.as_ref().map(|text| field::time("until", text.as_str())).transpose()?;
+    if let Some(elsewhere) = api.elsewhere(id.province()) {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let account = account_on(&api, id).await?;
+    let reply = api.home.freeze_by_office(call.request(key, &ask), account, until, "bank").await?;
+    account_answer(&api, StatusCode::OK, &reply).await
+}
+
+/// Unfreeze the account on a card (解冻).
+///
+/// Called by the bank. Ends a freeze that the bank or customer service has ordered, which the payment password does not; one of
+/// the subscriber's own stays.
+#[utoipa::path(
+    post, path = "/v1/bank/bindings/{id}/unfreeze", tag = "bank", operation_id = "unfreeze_by_bank",
+    params(
+        ("id" = String, Path, description = "The binding", example = "B20260101120000000-44-00001"),
+    ),
+    responses((status = 200, description = "Unfrozen", body = crate::accounts::account_response::AccountBody)),
+)]
+pub(crate) async fn unfreeze(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (key, id): (_, BindingId) = (call.key()?, call.id()?);
+    call.no_body()?;
+    if let Some(elsewhere) = api.elsewhere(id.province()) {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let account = account_on(&api, id).await?;
+    let reply = api.home.unfreeze_by_office(call.request(key, &()), account, "bank").await?;
+    account_answer(&api, StatusCode::OK, &reply).await
+}
+
+/// The account that a binding has opened.
+async fn account_on(api: &ApiState, binding: BindingId) -> Result<AccountId, Problem> {
+    let look = |state: &ProvinceState| state.binding(binding).map(|binding| binding.status);
+    match api.context.replica.read_linearizable(look).await.map_err(RequestError::from)? {
+        Some(BindingStatus::Active(account)) => Ok(account),
+        _ => Err(Problem::refused(Refusal::BindingNotFound).of_path()),
+    }
+}
+
+/// A subscriber's confirmation of a card binding.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = ConfirmBinding)]
+pub(crate) struct ConfirmAsk<'a> {
+    /// The subscriber's number.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "18912345678")]
+    msisdn: Str<'a>,
+    /// The six digits of the text.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, pattern = "^[0-9]{6}$", example = "042042")]
+    code: Secret<'a>,
+    /// Six digits: the new payment password, or the present one when the subscriber has one.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
+    payment_password: Secret<'a>,
+    /// Most that can be spent in a day, in yuan; the ceiling when not given.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "500.00")]
+    daily_limit: Option<Str<'a>>,
+    /// Most that one payment may be, in yuan; the ceiling when not given.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "200.00")]
+    per_payment_limit: Option<Str<'a>>,
+}
+
+/// Confirm a card binding.
+///
+/// With the code that was sent to the number; the bank account is open then (product §5, 6.1.2).
+#[utoipa::path(
+    post, path = "/v1/bindings/confirm", tag = "accounts", operation_id = "confirm_binding",
+    request_body = ConfirmAsk<'_>,
+    responses((status = 201, description = "The account is open", body = crate::accounts::account_response::AccountBody)),
+)]
+pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let key = call.key()?;
+    let ask: ConfirmAsk<'_> = call.json()?;
+    let limit = |name, text: &Option<Str<'_>>| text.as_ref().map(|text| amount(name, text.as_str())).transpose();
+    let code = digits("code", ask.code.reveal(), 6..=6)?.parse().expect("six digits are a number");
+    let confirm = ConfirmBinding {
+        msisdn: field::msisdn("msisdn", ask.msisdn.as_str())?,
+        code,
+        password: field::password("payment_password", ask.payment_password.reveal())?,
+        daily_limit: limit("daily_limit", &ask.daily_limit)?,
+        per_payment_limit: limit("per_payment_limit", &ask.per_payment_limit)?,
+    };
+    api.admit(confirm.msisdn.number())?;
+    if let Some(elsewhere) = api.home_elsewhere(confirm.msisdn)? {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let reply = api.home.confirm_binding(call.request(key, &ask), confirm).await?;
+    account_answer(&api, StatusCode::CREATED, &reply).await
+}

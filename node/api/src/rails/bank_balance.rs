@@ -1,0 +1,83 @@
+//! Balance enquiry for a bound card: asked at the bank, for nothing is kept of it here (product specification §2).
+
+use axum::extract::State;
+use mpss_core::amount::Yuan;
+use mpss_core::request_error::RequestError;
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::rails::call::Keys;
+use mpss_domain::rails::funding::{Card, FundingSource};
+use mpss_domain::{AccountId, LogTime, Refusal, State as ProvinceState};
+use mpss_http::validation::field::Shown;
+use mpss_http::{Problem, response};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::access::{Route, route};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![route!(show, OwnUse)]
+}
+
+/// Balance of a bound card.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = BankBalance)]
+pub(crate) struct BankBalanceBody {
+    /// The account.
+    #[schema(value_type = String, example = "A20260101120000000-44-00001")]
+    account_id: Shown<AccountId>,
+    /// The last four digits of the card.
+    #[schema(example = "0001")]
+    card_last_four: String,
+    /// Available balance, in yuan.
+    #[schema(value_type = String, example = "1234.56")]
+    available: Yuan,
+    /// Ledger balance in yuan, when the bank gives it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "1300.00")]
+    ledger: Option<Yuan>,
+    /// Time of the bank's answer.
+    #[schema(value_type = String, format = DateTime)]
+    as_of: Shown<LogTime>,
+}
+
+fn card_of(state: &ProvinceState, id: AccountId) -> Result<Card, Refusal> {
+    let account = state.account(id).ok_or(Refusal::AccountNotFound)?;
+    match state.link(account.id).map(|link| &link.means) {
+        Some(FundingSource::Card(card)) => Ok((**card).clone()),
+        _ => Err(Refusal::AccountKindUnsupported),
+    }
+}
+
+/// Get the balance of a bound card.
+///
+/// Asked at the bank.
+#[utoipa::path(
+    get, path = "/v1/accounts/{id}/bank-balance", tag = "accounts", operation_id = "show_bank_balance",
+    params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
+    responses((status = 200, description = "Balance of the card", body = BankBalanceBody)),
+)]
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    call.query(&[])?;
+    let id: AccountId = call.id()?;
+    api.admit(id.bits())?;
+    if let Some(elsewhere) = api.elsewhere(id.province()) {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let found = api.context.replica.read_linearizable(|state| card_of(state, id)).await.map_err(RequestError::from)?;
+    let card = found.map_err(|refusal| Problem::refused(refusal).of_path())?;
+    let bank = api.context.rails.bank.clone().ok_or_else(|| Problem::refused(Refusal::RailUnavailable))?;
+    let seams = &api.context.seams;
+    let (mut serial, at) = ([0; 8], LogTime(seams.clock.wall_ms()));
+    seams.random.fill(&mut serial);
+    let keys = Keys { serial: u64::from_be_bytes(serial), at };
+    let balance = bank.balance(&card, keys).await.map_err(Problem::refused)?;
+    Ok(response::found(&BankBalanceBody {
+        account_id: Shown(id),
+        card_last_four: card.last_four,
+        available: Yuan(balance.available),
+        ledger: balance.ledger.map(Yuan),
+        as_of: Shown(at),
+    }))
+}

@@ -1,0 +1,38 @@
+//! Top-up from the subscriber's own bank account (银行卡充值): taken here, asked of the bank by the driver of calls.
+
+use mpss_domain::{AccountId, Money};
+use mpss_http::validation::field;
+use mpss_http::{EdgeCode, Problem};
+use mpss_secrets::password::PaymentPassword;
+
+use crate::accounts::of_path;
+use crate::accounts::top_ups::{TopUpAsk, needed, taken};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+const BY_BANK_CARD: &str = "by bank card";
+
+/// What a top-up by bank card needs of its request; nothing of another one belongs to it.
+pub(crate) fn paid_by(ask: &TopUpAsk<'_>, money: Option<Money>) -> Result<(Money, PaymentPassword), Problem> {
+    ask.only(&["amount", "payment_password"], BY_BANK_CARD)?;
+    let money = needed("amount", money, BY_BANK_CARD)?;
+    let password = needed("payment_password", ask.payment_password.as_ref(), BY_BANK_CARD)?;
+    Ok((money, field::password("payment_password", password.reveal())?))
+}
+
+/// Takes a top-up of so much into an account. What becomes of it is told by the subscriber's text, and to whoever asks.
+pub(crate) async fn take(
+    api: &ApiState,
+    call: &ApiRequest,
+    ask: &TopUpAsk<'_>,
+    (account, amount): (AccountId, Money),
+    password: PaymentPassword,
+) -> Answer {
+    if api.context.rails.bank.is_none() {
+        let what = "no bank is connected here";
+        return Err(Problem::field(EdgeCode::TopUpMethodUnsupported, "method", what));
+    }
+    let request = call.request(call.key()?, ask);
+    let reply = api.home.top_up_by_bank(request, account, amount, password).await.map_err(of_path)?;
+    taken(api, &reply).await
+}

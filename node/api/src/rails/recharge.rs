@@ -1,0 +1,48 @@
+//! Top-up by a recharge card (充值卡充值): taken here, checked and used at the recharge platform. The PIN stands in the
+//! clear in the request's body alone.
+
+use mpss_domain::AccountId;
+use mpss_http::{EdgeCode, Problem};
+use mpss_secrets::card_cipher::CardPin;
+
+use crate::accounts::top_ups::{TopUpAsk, needed, taken};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+const BY_RECHARGE_CARD: &str = "by recharge card";
+
+/// The card of a top-up request; fields of other methods are refused.
+pub(crate) fn card_of(ask: &TopUpAsk<'_>) -> Result<CardPin, Problem> {
+    ask.only(&["card_pin"], BY_RECHARGE_CARD)?;
+    let pin = needed("card_pin", ask.card_pin.as_ref(), BY_RECHARGE_CARD)?;
+    let malformed =
+        || Problem::field(EdgeCode::InvalidValue, "card_pin", "the PIN of a recharge card has 8 to 32 digits");
+    CardPin::parse_recharge(pin.reveal()).ok_or_else(malformed)
+}
+
+/// Takes a top-up by card. What becomes of it is told by the subscriber's text, and to whoever asks.
+pub(crate) async fn take(
+    api: &ApiState,
+    call: &ApiRequest,
+    ask: &TopUpAsk<'_>,
+    account: AccountId,
+    pin: CardPin,
+) -> Answer {
+    if api.context.rails.recharge.is_none() {
+        let what = "no recharge platform is connected here";
+        return Err(Problem::field(EdgeCode::TopUpMethodUnsupported, "method", what));
+    }
+    let safe = api.context.pins.as_ref().ok_or_else(|| Problem::edge(EdgeCode::VaultClosed))?;
+    // The keyed digest stands for the PIN, which is not written.
+    let request = call.request(call.key()?, &(ask, safe.recharge_card(&pin)));
+    let reply = api.home.top_up_by_card(request, safe, account, &pin).await;
+    drop(pin);
+    let reply = reply.map_err(|error| of_field(error.into()))?;
+    taken(api, &reply).await
+}
+
+/// The account is named by the path, the card by its PIN.
+fn of_field(problem: Problem) -> Problem {
+    let of_card = problem.code().starts_with("recharge_card");
+    if of_card { problem.blaming("card_pin") } else { problem.of_path() }
+}

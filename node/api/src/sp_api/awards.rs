@@ -1,0 +1,105 @@
+//! Awards that an SP enters for bets of its own.
+
+use axum::extract::State;
+use mpss_domain::{AwardId, Outcome, Refusal, SpId, Verb, command};
+use mpss_http::validation::amount::amount;
+use mpss_http::validation::json::Str;
+use mpss_http::validation::{field, text};
+use mpss_http::{EdgeCode, Problem, response};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::own_key;
+use crate::access::credential::Credential;
+use crate::access::{Route, route};
+use crate::accounts::unexpected;
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+use crate::fulfilment::awards::{AwardBody, key_of};
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![route!(ask, Credential::Sp), route!(show, Credential::Sp)]
+}
+
+/// An award that an SP asks for; who gives it is who has signed.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = SpAskAward)]
+pub(crate) struct SpAwardAsk<'a> {
+    /// The SP's own number for it.
+    #[serde(borrow)]
+    #[schema(value_type = String, max_length = 64, example = "26330-000017")]
+    reference: Str<'a>,
+    /// The bet.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "O20260101120000000-44-00001")]
+    order_id: Str<'a>,
+    /// The winner's number.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "18912345678")]
+    msisdn: Str<'a>,
+    /// The prize before tax, in yuan.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "20.00")]
+    prize: Str<'a>,
+    /// Kind of account to credit: `virtual`, `communication` or `bank`.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "virtual")]
+    account_kind: Str<'a>,
+}
+
+impl SpAwardAsk<'_> {
+    pub(super) fn understood(&self, sp: SpId) -> Result<command::AskAward, Problem> {
+        let reference = text::code("reference", self.reference.as_str())?;
+        Ok(command::AskAward {
+            sp,
+            key: key_of(sp, &reference),
+            reference,
+            order: field::id("order_id", self.order_id.as_str())?,
+            msisdn: field::msisdn("msisdn", self.msisdn.as_str())?,
+            prize: amount("prize", self.prize.as_str())?,
+            wanted: field::account_kind("account_kind", self.account_kind.as_str())?,
+            by: super::products::uploader(sp),
+        })
+    }
+}
+
+/// Award a prize for a bet with the SP (派奖).
+///
+/// Signed.
+#[utoipa::path(
+    post, path = "/v1/sp/awards", tag = "sp", operation_id = "sp_ask_award",
+    request_body = SpAwardAsk<'_>,
+    responses((status = 201, description = "Taken; the winner's home pays it out", body = AwardBody)),
+)]
+pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let sp = call.sp()?;
+    let key = own_key(sp, &call)?;
+    let ask: SpAwardAsk<'_> = call.json()?;
+    let reply = api.propose(call.request(key, &ask), Verb::AskAward(ask.understood(sp)?)).await?;
+    let Outcome::Award(id) = reply.outcome else { return Err(unexpected(&reply)) };
+    let look = |state: &mpss_domain::State| state.award(id).map(|award| AwardBody::as_of(award, reply.index));
+    let body = api.context.replica.read_at(reply.index, look).await;
+    // The award is taken: what can not be shown in time has to be asked for again.
+    let body = body.map_err(|_| Problem::edge(EdgeCode::OutcomeUnknown))?.ok_or_else(|| unexpected(&reply))?;
+    Ok(response::created(&body, &reply, &format!("/v1/sp/awards/{id}")))
+}
+
+/// Get an award of the SP.
+///
+/// Signed.
+#[utoipa::path(
+    get, path = "/v1/sp/awards/{id}", tag = "sp", operation_id = "sp_show_award",
+    params(("id" = String, Path, description = "The award", example = "W20260101120000000-44-00001")),
+    responses((status = 200, description = "The award", body = AwardBody)),
+)]
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let sp = call.sp()?;
+    call.query(&[])?;
+    let id: AwardId = call.id()?;
+    let look = |state: &mpss_domain::State| {
+        state.award(id).filter(|award| award.sp == sp).map(|award| AwardBody::as_of(award, state.index()))
+    };
+    let body = api.context.replica.read(look);
+    Ok(response::found(&body.ok_or_else(|| Problem::refused(Refusal::AwardNotFound).of_path())?))
+}

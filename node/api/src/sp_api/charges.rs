@@ -1,0 +1,125 @@
+//! SP-initiated purchases (product §5, 6.3.2 with step 1 of 6.3.1): the subscriber is asked by text, and the result is
+//! read from the order's status or the event feed. Money may also be set aside first, and charged later.
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use mpss_core::serving::AskCharge;
+use mpss_domain::{AccountKind, AccountSelector, Channel, Outcome, ProvinceId, SpId};
+use mpss_http::validation::field::{self, QUANTITY_MAX};
+use mpss_http::validation::json::Str;
+use mpss_http::{Problem, response};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::order_response::SpOrderBody;
+use super::own_key;
+use crate::access::credential::Credential;
+use crate::access::{Route, route};
+use crate::accounts::{of_path, unexpected};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![route!(ask, Credential::Sp), route!(charge, Credential::Sp)]
+}
+
+/// A purchase that an SP begins for a subscriber, of a product of its own.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = SpAskCharge)]
+pub(crate) struct ChargeAsk<'a> {
+    /// The payer's number.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "18912345678")]
+    msisdn: Str<'a>,
+    /// Id of the product.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "G20260101120000000-44-00001")]
+    product_id: Str<'a>,
+    /// Quantity.
+    #[schema(minimum = 1, maximum = 1000, example = 1)]
+    quantity: u32,
+    /// Kind of account to debit: `virtual` (when not given), `communication` or `bank`.
+    #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "virtual")]
+    account_kind: Option<Str<'a>>,
+    /// The province the subscriber is in now; the one that is asked when not given.
+    #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "44")]
+    location: Option<Str<'a>>,
+    /// The money is only set aside, until the SP charges what it has used of it.
+    #[serde(default)]
+    reserve: bool,
+}
+
+impl ChargeAsk<'_> {
+    pub(super) fn understood(&self, sp: SpId, here: ProvinceId) -> Result<AskCharge, Problem> {
+        let kind = self
+            .account_kind
+            .as_ref()
+            .map_or(Ok(AccountKind::StoredValue), |kind| field::account_kind("account_kind", kind.as_str()))?;
+        let location =
+            (self.location.as_ref()).map_or(Ok(here), |province| field::province("location", province.as_str()))?;
+        Ok(AskCharge {
+            sp,
+            product: field::id("product_id", self.product_id.as_str())?,
+            msisdn: field::msisdn("msisdn", self.msisdn.as_str())?,
+            quantity: field::within("quantity", self.quantity, 1..=QUANTITY_MAX)?,
+            account: AccountSelector::Kind(kind),
+            channel: Channel::Web,
+            location,
+            reserve: self.reserve,
+        })
+    }
+}
+
+/// Ask a subscriber to pay (二次确认).
+///
+/// The subscriber is asked by text to pay for a product of the SP's. The order is `awaiting_confirmation`; its result
+/// is seen with `Prefer: wait=N` at the order, or read from the event feed. Signed.
+#[utoipa::path(
+    post, path = "/v1/sp/charges", tag = "sp", operation_id = "sp_ask_charge",
+    request_body = ChargeAsk<'_>,
+    responses((status = 201, description = "The subscriber is being asked", body = SpOrderBody)),
+)]
+pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let sp = call.sp()?;
+    let key = own_key(sp, &call)?;
+    let ask: ChargeAsk<'_> = call.json()?;
+    let charge = ask.understood(sp, api.here())?;
+    api.admit(charge.msisdn.number())?;
+    let reply = api.serving.ask_charge(call.request(key, &ask), charge).await?;
+    let Outcome::Order(id) = reply.outcome else { return Err(unexpected(&reply)) };
+    let found = api.sp_order_of(&reply, id).await?;
+    Ok(response::created(&found.as_asked(reply.index, ask.quantity), &reply, &format!("/v1/sp/orders/{id}")))
+}
+
+/// Captures a part of a held payment, or all of it.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = SpChargeReservation)]
+pub(crate) struct ChargeReservationAsk {
+    /// Quantity to charge; the rest of the hold is released.
+    #[schema(minimum = 1, maximum = 1000, example = 1)]
+    quantity: u32,
+}
+
+/// Capture a held payment.
+///
+/// Charges what was set aside for an order of the SP's own, or a part of it. Signed.
+#[utoipa::path(
+    post, path = "/v1/sp/orders/{id}/charge", tag = "sp", operation_id = "sp_charge_reservation",
+    params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
+    request_body = ChargeReservationAsk,
+    responses((status = 200, description = "Charged, or on its way", body = SpOrderBody)),
+)]
+pub(crate) async fn charge(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let sp = call.sp()?;
+    let key = own_key(sp, &call)?;
+    let ask: ChargeReservationAsk = call.json()?;
+    let quantity = field::within("quantity", ask.quantity, 1..=QUANTITY_MAX)?;
+    let id = api.own_order(sp, &call).await?;
+    let reply = api.serving.charge_reservation(call.request(key, &ask), id, quantity).await.map_err(of_path)?;
+    let found = api.sp_order_of(&reply, id).await?;
+    Ok(response::changed(StatusCode::OK, &found.as_of(reply.index), &reply))
+}

@@ -1,0 +1,99 @@
+//! Product upload by SPs (product §3, source §6.2: one or a CSV batch). They wait for the operators' review like any
+//! others.
+//!
+//! Whose goods they are is whose key has signed. An SP that names another one is told that it is not there.
+
+use axum::extract::State;
+use mpss_domain::SpId;
+use mpss_http::validation::json::Str;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::own_key;
+use crate::access::credential::Credential;
+use crate::access::{Route, route};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+use crate::products::files::{self, AnswerLine, Whose};
+use crate::products::{self, ProductBody, UploadAsk};
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![route!(upload, Credential::Sp), route!(send, Credential::Sp)]
+}
+
+/// The one resource of SPs that takes files of goods.
+pub(crate) const FILES_PATH: &str = "/v1/sp/product-files";
+
+/// A product that an SP uploads itself.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = SpUploadProduct)]
+pub(crate) struct SpUploadAsk<'a> {
+    /// Title shown to subscribers.
+    #[serde(borrow)]
+    #[schema(value_type = String, max_length = 100, example = "双色球")]
+    title: Str<'a>,
+    /// `bill_payment`, `lottery`, `card_sale`, `shopping`, `pay_per_use` or `ticketing`.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "lottery")]
+    application: Str<'a>,
+    /// Who may buy it: `local`, `roaming` or `national`.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "local")]
+    scope: Str<'a>,
+    /// Price of one, in yuan.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "12.30")]
+    price: Str<'a>,
+    /// How long the SP may take to answer the delivery notice, in ms; the application's usual time when not given.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 1, maximum = 86_400_000, example = 60_000)]
+    delivery_deadline_ms: Option<u32>,
+}
+
+/// Uploader name of products that an SP uploads itself: no reviewer has this name.
+pub(super) fn uploader(sp: SpId) -> String {
+    format!("sp:{sp}")
+}
+
+/// Upload a product of the SP for review.
+///
+/// Signed.
+#[utoipa::path(
+    post, path = "/v1/sp/products", tag = "sp", operation_id = "sp_upload_product",
+    request_body = SpUploadAsk<'_>,
+    responses((status = 201, description = "Uploaded, in review", body = ProductBody<'_>)),
+)]
+pub(crate) async fn upload(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let sp = call.sp()?;
+    let key = own_key(sp, &call)?;
+    let ask: SpUploadAsk<'_> = call.json()?;
+    let own = UploadAsk::of_line(
+        &sp.to_string(),
+        ask.title.as_str(),
+        ask.application.as_str(),
+        ask.scope.as_str(),
+        ask.price.as_str(),
+        ask.delivery_deadline_ms,
+    );
+    products::record(&api, call.request(key, &ask), &own, uploader(sp)).await
+}
+
+/// Upload a batch file of the SP's products.
+///
+/// As `POST /v1/product-files` does; a column `sp_id` is not needed. Signed.
+#[utoipa::path(
+    post, path = "/v1/sp/product-files", tag = "sp", operation_id = "sp_send_product_file",
+    request_body(content = String, content_type = "text/csv"),
+    responses((
+        status = 200, description = "A result for each line, and the counts",
+        content_type = "application/x-ndjson", body = AnswerLine,
+    )),
+)]
+pub(crate) async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let sp = call.sp()?;
+    let key = own_key(sp, &call)?;
+    call.query(&[])?;
+    call.media_type("text/csv")?;
+    files::take(api, &call, key, Whose::Only(sp), &uploader(sp)).await
+}

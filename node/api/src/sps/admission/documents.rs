@@ -1,0 +1,194 @@
+//! Documents of SPs: their format, renewal, and which expire soon.
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use mpss_core::request_error::RequestError;
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::sps::admission::{Document, DocumentKind};
+use mpss_domain::{BusinessDay, SpApplicationId, SpId, Verb, command};
+use mpss_http::validation::field::{self, Shown};
+use mpss_http::validation::json::Str;
+use mpss_http::validation::text;
+use mpss_http::{EdgeCode, Problem, response};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::access::{Route, route};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![route!(renew, SpDocument), route!(due, ApplicationLook)]
+}
+
+/// Default look-ahead, in days.
+const DAYS_USUAL: usize = 30;
+/// Largest look-ahead for documents that expire, in days.
+const DAYS_MAX: usize = 3_650;
+/// Documents in one answer at most.
+const LISTED_MAX: usize = 1_000;
+
+/// A document of an SP. Its file is kept elsewhere.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = SpDocument)]
+pub(crate) struct DocumentWire<'a> {
+    /// `business_licence`, `telecom_licence`, `tax_registration`, `account_permit`, `representative_identity`,
+    /// `trade_permit` or `agreement`.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "business_licence")]
+    kind: Str<'a>,
+    /// The number on it.
+    #[serde(borrow)]
+    #[schema(value_type = String, max_length = 64, example = "91440000123456789X")]
+    number: Str<'a>,
+    /// The name of its file.
+    #[serde(borrow)]
+    #[schema(value_type = String, max_length = 100, example = "licence-2026.pdf")]
+    file: Str<'a>,
+    /// SHA-256 of its file, in hex.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, pattern = "^[0-9a-f]{64}$")]
+    sha256: Option<Str<'a>>,
+    /// Expiry date: the last valid day, in China.
+    #[serde(borrow)]
+    #[schema(value_type = String, format = Date, example = "2027-12-31")]
+    valid_until: Str<'a>,
+}
+
+impl DocumentWire<'_> {
+    pub(super) fn of(document: &Document) -> DocumentWire<'static> {
+        DocumentWire {
+            kind: Str::shown(&document.kind.name()),
+            number: Str::shown(&document.number),
+            file: Str::shown(&document.file),
+            sha256: document.sha256.map(|digest| Str::shown(&hex::encode(digest))),
+            valid_until: Str::shown(&document.valid_until),
+        }
+    }
+
+    pub(super) fn understand(&self) -> Result<Document, Problem> {
+        let kinds = DocumentKind::ALL.map(|kind| (kind.name(), kind));
+        let sha256 = self.sha256.as_ref().map(|text| -> Result<[u8; 32], Problem> {
+            let mut digest = [0; 32];
+            let what = || Problem::field(EdgeCode::InvalidValue, "documents.sha256", "64 hex digits");
+            hex::decode_to_slice(text.as_str(), &mut digest).map_err(|_| what())?;
+            Ok(digest)
+        });
+        let day = self.valid_until.as_str().parse::<BusinessDay>();
+        Ok(Document {
+            kind: field::choice("documents.kind", self.kind.as_str(), &kinds)?,
+            number: text::code("documents.number", self.number.as_str())?,
+            file: text::text("documents.file", self.file.as_str(), text::TITLE_CHARS_MAX)?,
+            sha256: sha256.transpose()?,
+            valid_until: day
+                .map_err(|error| Problem::field(EdgeCode::InvalidTime, "documents.valid_until", error.0))?,
+        })
+    }
+}
+
+/// A new document of an SP.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = RenewSpDocument)]
+pub(crate) struct RenewAsk<'a> {
+    /// The document.
+    #[serde(borrow)]
+    document: DocumentWire<'a>,
+}
+
+/// An application with another document.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = SpDocumentRenewed)]
+pub(crate) struct RenewedBody {
+    /// Id of the application.
+    #[schema(value_type = String, example = "L20260101120000000-44-00001")]
+    application_id: Shown<SpApplicationId>,
+    /// Kind of the document that was renewed.
+    #[schema(example = "business_licence")]
+    kind: &'static str,
+    /// Position in the province's log.
+    log_index: u64,
+}
+
+/// Add or replace a document of an SP.
+///
+/// A document takes the place of the one of its kind.
+#[utoipa::path(
+    post, path = "/v1/sp-applications/{id}/documents", tag = "catalogue", operation_id = "renew_sp_document",
+    params(("id" = String, Path, description = "The application", example = "L20260101120000000-44-00001")),
+    request_body = RenewAsk<'_>,
+    responses((status = 200, description = "In its place", body = RenewedBody)),
+)]
+pub(crate) async fn renew(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (key, application): (_, SpApplicationId) = (call.key()?, call.id()?);
+    let ask: RenewAsk<'_> = call.json()?;
+    let document = Box::new(ask.document.understand()?);
+    let by = call.staff_name()?;
+    // The state machine fills in the checker at the approval.
+    let checked_by = String::new();
+    if let Some(elsewhere) = api.elsewhere(application.province()) {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let kind = document.kind.name();
+    let verb = Verb::RenewDocument(command::RenewDocument { application, document, by, checked_by });
+    let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
+    let body = RenewedBody { application_id: Shown(application), kind, log_index: reply.index };
+    Ok(response::changed(StatusCode::OK, &body, &reply))
+}
+
+/// A document that is over, or soon will be.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = DueSpDocument)]
+pub(crate) struct DueBody {
+    /// The SP.
+    #[schema(value_type = String, example = "S20260101120000000-44-00001")]
+    sp_id: Shown<SpId>,
+    /// The SP's name.
+    name: String,
+    /// The application it came by.
+    #[schema(value_type = String, example = "L20260101120000000-44-00001")]
+    application_id: Shown<SpApplicationId>,
+    /// The document.
+    document: DocumentWire<'static>,
+    /// Its last day is over.
+    over: bool,
+}
+
+/// Documents that expire soon.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = DueSpDocuments)]
+pub(crate) struct DueList {
+    /// The document that is over first comes first; a thousand at most.
+    documents: Vec<DueBody>,
+    /// Position in the province's log that this shows.
+    log_index: u64,
+}
+
+/// List SP documents that expire soon.
+///
+/// Or have expired, at the province whose node is asked.
+#[utoipa::path(
+    get, path = "/v1/sp-documents", tag = "catalogue", operation_id = "list_due_sp_documents",
+    params(("due_within_days" = Option<u32>, Query, description = "Days ahead, 1 to 3650; 30 when not given")),
+    responses((status = 200, description = "Documents that expire soon", body = DueList)),
+)]
+pub(crate) async fn due(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let query = call.query(&["due_within_days"])?;
+    let days = query.limit("due_within_days", DAYS_USUAL, DAYS_MAX)?;
+    let today = api.wall().business_day();
+    let upto = BusinessDay(today.0 + u32::try_from(days).unwrap_or(u32::MAX - today.0));
+    let look = |state: &mpss_domain::State| {
+        let mut due: Vec<_> = state.documents_due(upto).collect();
+        due.sort_by_key(|due| (due.document.valid_until, due.sp));
+        let documents = due.into_iter().take(LISTED_MAX).map(|due| DueBody {
+            sp_id: Shown(due.sp),
+            name: due.application.name.clone(),
+            application_id: Shown(due.application.id),
+            document: DocumentWire::of(due.document),
+            over: due.document.valid_until < today,
+        });
+        DueList { documents: documents.collect(), log_index: state.index() }
+    };
+    Ok(response::found(&api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?))
+}

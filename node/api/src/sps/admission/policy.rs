@@ -1,0 +1,94 @@
+//! Price limits of SPs by risk grade.
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use mpss_core::request_error::RequestError;
+use mpss_domain::Verb;
+use mpss_domain::sps::admission::AdmissionPolicy;
+use mpss_http::response;
+use mpss_http::validation::amount::amount;
+use mpss_http::validation::field;
+use mpss_http::validation::json::Str;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::access::{Route, route};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![route!(show, BooksRead), route!(set, PolicySet)]
+}
+
+/// Rules for SPs that are data.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = SpAdmissionPolicy)]
+pub(crate) struct AdmissionPolicyWire<'a> {
+    /// Rises with each change; 0 is what comes with the program.
+    version: u64,
+    /// The highest price that SPs of grade `a` may ask, in yuan; no bound when not given.
+    #[serde(borrow, default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "5000.00")]
+    price_max_a: Option<Str<'a>>,
+    /// The same for grade `b`; not above it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "1000.00")]
+    price_max_b: Option<Str<'a>>,
+    /// The same for grade `c`; not above it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "100.00")]
+    price_max_c: Option<Str<'a>>,
+}
+
+/// Get the price limits of SPs by risk grade.
+///
+/// Those in force at the province whose node is asked.
+#[utoipa::path(
+    get, path = "/v1/sp-admission-policy", tag = "catalogue", operation_id = "show_sp_admission_policy",
+    responses((status = 200, description = "The rules", body = AdmissionPolicyWire<'_>)),
+)]
+pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    call.query(&[])?;
+    let look = |state: &mpss_domain::State| state.admission_policy().clone();
+    let policy = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
+    let [a, b, c] = policy.price_max.map(|max| max.map(|max| Str::shown(&max)));
+    let version = policy.version;
+    Ok(response::found(&AdmissionPolicyWire { version, price_max_a: a, price_max_b: b, price_max_c: c }))
+}
+
+/// Rules for SPs that are in force now.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = SpAdmissionPolicySet)]
+pub(crate) struct AdmissionPolicySet {
+    /// Their version.
+    version: u64,
+    /// Position in the province's log.
+    log_index: u64,
+}
+
+/// Replace the price limits of SPs by risk grade.
+///
+/// At the province whose node is asked. They are given whole; what is on sale stays on sale.
+#[utoipa::path(
+    put, path = "/v1/sp-admission-policy", tag = "catalogue", operation_id = "set_sp_admission_policy",
+    request_body = AdmissionPolicyWire<'_>,
+    responses((status = 200, description = "In force", body = AdmissionPolicySet)),
+)]
+pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let key = call.key()?;
+    let wire: AdmissionPolicyWire<'_> = call.json()?;
+    let price =
+        |name: &'static str, text: &Option<Str<'_>>| text.as_ref().map(|text| amount(name, text.as_str())).transpose();
+    let policy = AdmissionPolicy {
+        version: field::within("version", wire.version, 1..=field::NUMBER_MAX)?,
+        price_max: [
+            price("price_max_a", &wire.price_max_a)?,
+            price("price_max_b", &wire.price_max_b)?,
+            price("price_max_c", &wire.price_max_c)?,
+        ],
+    };
+    let version = policy.version;
+    let reply = api.propose(call.request(key, &wire), Verb::SetAdmissionPolicy(Box::new(policy))).await?;
+    Ok(response::changed(StatusCode::OK, &AdmissionPolicySet { version, log_index: reply.index }, &reply))
+}

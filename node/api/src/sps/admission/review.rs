@@ -1,0 +1,82 @@
+//! Review of SP applications by a second person.
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::sps::admission::RiskGrade;
+use mpss_domain::sps::admission::ask::Verdict;
+use mpss_domain::{Outcome, SpApplicationId, Verb, command};
+use mpss_http::validation::field::{self, Shown};
+use mpss_http::validation::json::Str;
+use mpss_http::validation::text;
+use mpss_http::{EdgeCode, Problem, response};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::ApplicationMoved;
+use crate::access::{Route, route};
+use crate::accounts::unexpected;
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![route!(decide, SpAdmit)]
+}
+
+/// The words for risk grades.
+const GRADES: [(&str, RiskGrade); 3] =
+    [(RiskGrade::A.name(), RiskGrade::A), (RiskGrade::B.name(), RiskGrade::B), (RiskGrade::C.name(), RiskGrade::C)];
+
+/// A review decision on an SP's application.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = ReviewSpApplication, example = json!({ "decision": "approve", "risk_grade": "b" }))]
+pub(crate) struct ReviewAsk<'a> {
+    /// `approve` or `reject`.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "approve")]
+    decision: Str<'a>,
+    /// Risk grade: `a`, `b` or `c`; required when approving.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "b")]
+    risk_grade: Option<Str<'a>>,
+    /// Reason; required when rejecting.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, max_length = 200)]
+    reason: Option<Str<'a>>,
+}
+
+/// Approve or reject an SP application.
+#[utoipa::path(
+    post, path = "/v1/sp-applications/{id}/review", tag = "catalogue", operation_id = "review_sp_application",
+    params(("id" = String, Path, description = "The application", example = "L20260101120000000-44-00001")),
+    request_body = ReviewAsk<'_>,
+    responses((status = 200, description = "Admitted or rejected", body = ApplicationMoved)),
+)]
+pub(crate) async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (key, application): (_, SpApplicationId) = (call.key()?, call.id()?);
+    let ask: ReviewAsk<'_> = call.json()?;
+    let approve = field::choice("decision", ask.decision.as_str(), &[("approve", true), ("reject", false)])?;
+    let grade =
+        ask.risk_grade.as_ref().map(|grade| field::choice("risk_grade", grade.as_str(), &GRADES)).transpose()?;
+    let reason = ask.reason.as_ref().map(|reason| text::text("reason", reason.as_str(), text::REASON_CHARS_MAX));
+    let verdict = match (approve, grade, reason.transpose()?) {
+        (true, Some(grade), _) => Verdict::Admit(grade),
+        (true, None, _) => return Err(Problem::field(EdgeCode::MissingField, "risk_grade", "required to approve")),
+        (false, _, Some(reason)) => Verdict::Reject(reason),
+        (false, _, None) => return Err(Problem::field(EdgeCode::MissingField, "reason", "required to reject")),
+    };
+    let by = call.staff_name()?;
+    if let Some(elsewhere) = api.elsewhere(application.province()) {
+        return api.pass_on(&call, elsewhere).await;
+    }
+    let verb = Verb::DecideAdmission(command::DecideAdmission { application, verdict, by });
+    let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
+    let (status, sp_id) = match reply.outcome {
+        Outcome::Sp(sp) => ("admitted", Some(Shown(sp))),
+        Outcome::SpApplication(_) => ("rejected", None),
+        _ => return Err(unexpected(&reply)),
+    };
+    let body = ApplicationMoved { application_id: Shown(application), status, sp_id, log_index: reply.index };
+    Ok(response::changed(StatusCode::OK, &body, &reply))
+}

@@ -1,0 +1,159 @@
+//! Reading the audit log, and its checkpoints.
+
+use axum::extract::State;
+use mpss_core::request_error::RequestError;
+use mpss_core::streams;
+use mpss_domain::audit::{CHECKPOINTS, LINES};
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::command::WitnessAnew;
+use mpss_domain::state::journal::JournalBody;
+use mpss_domain::{PaymentId, Refusal, Verb};
+use mpss_http::query::Query;
+use mpss_http::validation::field;
+use mpss_http::{EdgeCode, Problem, response};
+use mpss_secrets::message_signature::between_provinces::Covered;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::access::{Route, route};
+use crate::api_request::{Answer, ApiRequest};
+use crate::api_state::ApiState;
+
+/// Records read for one page.
+const PAGE: usize = 1_000;
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        route!(lines, AuditRead),
+        route!(checkpoints, AuditExport),
+        route!(witness_anew, WitnessAnew),
+        route!(signature, AuditRead),
+    ]
+}
+
+/// A page of the audit log.
+#[derive(Serialize, ToSchema)]
+struct AuditPage {
+    /// Each is one JSON object, as the text that is hashed.
+    lines: Vec<String>,
+    /// Number of the last line read; the next page comes after it.
+    upto: u64,
+    /// Number of the newest line.
+    newest: u64,
+}
+
+fn after(query: &Query) -> Result<u64, Problem> {
+    let after = query.get("after").map_or(Ok(0), str::parse);
+    field::within(
+        "after",
+        after.map_err(|_| Problem::field(EdgeCode::OutOfRange, "after", "a whole number"))?,
+        0..=field::NUMBER_MAX,
+    )
+}
+
+/// Read the audit log.
+///
+/// Reading it adds a line.
+#[utoipa::path(
+    get, path = "/v1/audit", tag = "staff", operation_id = "read_audit",
+    params(
+        ("after" = Option<u64>, Query, description = "Number of the last line known"),
+        ("msisdn" = Option<String>, Query, description = "Only lines about this subscriber", example = "18912345678"),
+    ),
+    responses((status = 200, description = "Of the next thousand lines", body = AuditPage)),
+)]
+async fn lines(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (_, query) = (call.staff()?, call.query(&["after", "msisdn"])?);
+    let (after, msisdn) = (after(&query)?, query.get("msisdn").map(|text| field::msisdn("msisdn", text)).transpose()?);
+    let look =
+        |state: &mpss_domain::State| (state.audit_tree().size(), msisdn.map(|msisdn| state.audit_name_of(msisdn)));
+    let (newest, wanted) = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
+    let records = streams::read(&api.context, LINES, after, PAGE, newest).await?;
+    let upto = after + records.len() as u64;
+    let lines = records.into_iter().filter_map(|record| match record.body {
+        JournalBody::Audited { line, .. } if wanted.as_ref().is_none_or(|name| line.contains(name)) => Some(line),
+        _ => None,
+    });
+    Ok(response::found(&AuditPage { lines: lines.collect(), upto, newest: newest.max(upto) }))
+}
+
+/// A signed head of the audit log.
+#[derive(Serialize, ToSchema)]
+struct AuditCheckpoint {
+    /// Its number, from 1 on.
+    number: u64,
+    /// The time at which it was recorded.
+    at: String,
+    /// A signed note (c2sp.org/tlog-checkpoint), with the cosignatures of witnesses.
+    note: String,
+    /// Verifier keys of its signatures.
+    keys: Vec<String>,
+}
+
+/// Read the checkpoints of the audit log.
+#[utoipa::path(
+    get, path = "/v1/audit-checkpoints", tag = "staff", operation_id = "read_audit_checkpoints",
+    params(("after" = Option<u64>, Query, description = "Number of the last checkpoint known")),
+    responses((status = 200, description = "The next thousand", body = Vec<AuditCheckpoint>)),
+)]
+async fn checkpoints(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (_, after) = (call.staff()?, after(&call.query(&["after"])?)?);
+    let newest =
+        api.context.replica.read_linearizable(|state| state.audit_checkpoint().map_or(0, |(number, _)| *number));
+    let records =
+        streams::read(&api.context, CHECKPOINTS, after, PAGE, newest.await.map_err(RequestError::from)?).await?;
+    let all = records.into_iter().filter_map(|record| match record.body {
+        JournalBody::Checkpointed { number, checkpoint } => {
+            Some(AuditCheckpoint { number, at: record.at.to_string(), note: checkpoint.note, keys: checkpoint.keys })
+        }
+        _ => None,
+    });
+    Ok(response::found(&all.collect::<Vec<_>>()))
+}
+
+/// Witness the audit log of another province anew.
+///
+/// For one that was restored from a backup: its next history is taken, whatever was witnessed before.
+#[utoipa::path(
+    post, path = "/v1/witnessed/{id}/restart", tag = "staff", operation_id = "witness_anew",
+    params(("id" = String, Path, description = "The province", example = "51")), responses(),
+)]
+async fn witness_anew(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (_, key, ()) = (call.staff()?, call.key()?, call.no_body()?);
+    let ask = WitnessAnew { province: field::province("id", call.param("id"))? };
+    super::act(&api, call.request(key, &ask), Verb::WitnessAnew(ask), None).await
+}
+
+/// Evidence that another province has asked for a debit; a third party verifies it by the national root alone.
+#[derive(Serialize, ToSchema)]
+struct DebitEvidence {
+    /// The signed text (RFC 9421). Its line `mpss-order` has payment, order, payer and fen.
+    signature_base: String,
+    /// The Ed25519 signature, in hex.
+    signature: String,
+    /// The certificates of the key and of the province's CA, as base64 of DER.
+    certificates: Vec<String>,
+}
+
+/// Get the serving province's signature of a debit, at the payer's home.
+#[utoipa::path(
+    get, path = "/v1/payments/{id}/signature", tag = "staff", operation_id = "show_payment_signature",
+    params(("id" = String, Path, description = "The payment", example = "P20260101120000000-51-00001")),
+    responses((status = 200, description = "Kept as long as the journal", body = DebitEvidence)),
+)]
+async fn signature(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (_, id, _): (_, PaymentId, _) = (call.staff()?, call.id()?, call.query(&[])?);
+    let record = streams::read(&api.context, id.bits(), 0, 1, 0).await?.pop().map(|record| record.body);
+    let (Some(JournalBody::DebitSigned(debit)), Some(serving)) = (record, id.province()) else {
+        return Err(Problem::refused(Refusal::PaymentNotFound).of_path().because("no signature of it is kept here"));
+    };
+    let signature = &debit.signature;
+    let certificates = |state: &mpss_domain::State| {
+        Some(state.signer(serving, signature.key)?.split(',').map(str::to_owned).collect())
+    };
+    Ok(response::found(&DebitEvidence {
+        signature_base: Covered::of_kept(&debit, api.here()).base(signature.created_s, signature.key),
+        signature: hex::encode(&signature.bytes),
+        certificates: api.context.replica.read(certificates).unwrap_or_default(),
+    }))
+}

@@ -1,0 +1,63 @@
+//! Sessions, people, tokens, acts that wait, and the audit log.
+
+use mpss_core::caller::CallerRequest;
+use mpss_core::request_error::accepted;
+use mpss_domain::staff::{Name, Role};
+use mpss_domain::{Outcome, Verb};
+use mpss_http::approval::taken;
+use mpss_http::validation::field;
+use mpss_http::{EdgeCode, Problem};
+
+use crate::access::Route;
+use crate::api_request::Answer;
+use crate::api_state::ApiState;
+
+pub(super) mod approvals;
+mod audit;
+mod keys;
+mod policy;
+mod sessions;
+mod tokens;
+mod users;
+
+pub(super) fn routes() -> Vec<Route> {
+    [
+        sessions::routes(),
+        users::routes(),
+        tokens::routes(),
+        approvals::routes(),
+        policy::routes(),
+        audit::routes(),
+        keys::routes(),
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
+}
+
+async fn act(api: &ApiState, request: CallerRequest, verb: Verb, secret: Option<String>) -> Answer {
+    let mut reply = api.context.propose(&request, verb).await?;
+    if !matches!(reply.outcome, Outcome::ActWaits(_)) {
+        reply = accepted(reply).map_err(crate::accounts::of_path)?;
+    }
+    Ok(taken(&reply, secret))
+}
+
+/// Names have one spelling, and none of the signs by which audit lines join them.
+pub(super) fn name(field: &'static str, text: &str) -> Result<Name, Problem> {
+    let is_plain = text.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_'));
+    let name = text.parse().ok().filter(|_| is_plain);
+    name.ok_or_else(|| Problem::field(EdgeCode::InvalidId, field, "1 to 32 small letters, digits, '-' or '_'"))
+}
+
+fn roles(names: &[String]) -> Result<Vec<Role>, Problem> {
+    field::within("roles", names.len(), 1..=Role::ALL.len())?;
+    let known = Role::ALL.map(|role| (role.name(), role));
+    let roles: std::collections::BTreeSet<_> =
+        names.iter().map(|name| field::choice("roles", name, &known)).collect::<Result<_, _>>()?;
+    Ok(roles.into_iter().collect())
+}
+
+fn names_of(roles: &[Role]) -> Vec<String> {
+    roles.iter().map(|role| role.name().to_owned()).collect()
+}

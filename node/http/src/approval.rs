@@ -1,0 +1,41 @@
+//! The response to a staff operation that may need a second user's approval (maker-checker).
+
+use axum::http::StatusCode;
+use axum::response::Response;
+use mpss_domain::{Outcome, Reply};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::response;
+
+/// An act that is done, or waits for a second person.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ActTaken {
+    /// `done` or `waiting`.
+    #[schema(example = "waiting")]
+    status: &'static str,
+    /// Id of the act that waits.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "M20260101120000000-44-00001")]
+    act_id: Option<String>,
+    /// The new token, or the path of the invitation at the operator's door; good once the act is done. It is kept nowhere, so a
+    /// repeated request is answered without it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    secret: Option<String>,
+    /// Position in the province's log.
+    log_index: u64,
+}
+
+/// The answer to an act that was not refused.
+pub fn taken(reply: &Reply, secret: Option<String>) -> Response {
+    let done =
+        ActTaken { status: "done", act_id: None, secret: secret.filter(|_| !reply.replayed), log_index: reply.index };
+    match reply.outcome {
+        Outcome::ActWaits(id) => response::accepted(
+            &ActTaken { status: "waiting", act_id: Some(id.to_string()), ..done },
+            reply,
+            &format!("/v1/acts/{id}"),
+        ),
+        _ => response::changed(StatusCode::OK, &done, reply),
+    }
+}

@@ -1,0 +1,36 @@
+//! The HTTP layer that all listeners share: server, limits, request validation and problem documents.
+//!
+//! ```text
+//!  socket ─▶ serve (connection limit, header timeout) ─▶ guard (in-flight limit, timeout, panics) ─▶ handler
+//! ```
+//!
+//! Under overload a request is rejected before it has any effect. Every error response says whether the request may
+//! have been applied.
+
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run in the simulator"))]
+
+pub mod accept;
+pub mod approval;
+mod connection_limit;
+pub mod error_code;
+pub mod guard;
+pub mod in_flight;
+pub mod pacer;
+pub mod percent;
+pub mod prefer;
+pub mod problem;
+pub mod query;
+pub mod rate_limit;
+pub mod response;
+pub mod route_metrics;
+pub mod serve;
+mod slow_body;
+pub mod trace;
+mod unread_body;
+pub mod validation;
+pub mod whole_body;
+
+pub use accept::{Accept, OtherEnd};
+pub use error_code::EdgeCode;
+pub use problem::Problem;
+pub use serve::{ServeOptions, serve, serve_on};

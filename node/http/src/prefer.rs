@@ -1,0 +1,54 @@
+//! The `Prefer` request header (RFC 7240).
+
+use std::time::Duration;
+
+use axum::http::{HeaderMap, HeaderName};
+
+/// The `Prefer` header (RFC 7240).
+pub const PREFER: HeaderName = HeaderName::from_static("prefer");
+
+/// Extra time for a request that asks to wait (`Prefer: wait=N`).
+pub(crate) const WAIT_MAX: Duration = Duration::from_secs(60);
+
+/// Returns the values of the preference `wanted`.
+pub fn preferences<'a>(headers: &'a HeaderMap, wanted: &'static str) -> impl Iterator<Item = &'a str> {
+    let all = headers
+        .get_all(PREFER)
+        .iter()
+        .filter_map(|value| value.to_str().ok())
+        .flat_map(|value| value.split([',', ';']));
+    let named = all.filter_map(|preference| preference.split_once('='));
+    named
+        .filter(move |(name, _)| name.trim().eq_ignore_ascii_case(wanted))
+        .map(|(_, value)| value.trim().trim_matches('"'))
+}
+
+/// `Prefer: wait=N`, N bounded.
+pub fn wait_preferred(headers: &HeaderMap) -> Option<Duration> {
+    let seconds = preferences(headers, "wait").find_map(|value| value.parse().ok())?;
+    Some(Duration::from_secs(seconds).min(WAIT_MAX))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use axum::http::HeaderValue;
+
+    #[test]
+    fn the_preference_to_wait_is_read_and_bounded() {
+        for (text, seconds) in [
+            ("wait=5", Some(5)),
+            ("respond-async, wait=7", Some(7)),
+            ("Wait = \"3\"; x", Some(3)),
+            ("wait=0", Some(0)),
+            ("wait=99999999", Some(60)),
+            ("wait=-1", None),
+            ("wait", None),
+            ("return=minimal", None),
+            ("", None),
+        ] {
+            let headers = HeaderMap::from_iter([(PREFER, HeaderValue::from_static(text))]);
+            assert_eq!(wait_preferred(&headers), seconds.map(Duration::from_secs), "{text}");
+        }
+    }
+}

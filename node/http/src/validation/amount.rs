@@ -1,0 +1,75 @@
+//! Amounts in requests: what is none is refused with the name of its field.
+
+use mpss_core::amount::parse_amount;
+use mpss_domain::Money;
+
+use crate::{EdgeCode, Problem};
+
+/// Reads the amount of a field, in yuan, as [`parse_amount`] does.
+pub fn amount(field: &'static str, text: &str) -> Result<Money, Problem> {
+    parse_amount(text).map_err(|error| Problem::field(EdgeCode::InvalidAmount, field, error.0))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_people_write_is_understood() {
+        for (text, fen) in [
+            ("0.00", 0),
+            ("0", 0),
+            ("0.01", 1),
+            ("0.1", 10),
+            ("12", 1_200),
+            ("12.3", 1_230),
+            ("12.30", 1_230),
+            ("10000000.00", 1_000_000_000),
+        ] {
+            assert_eq!(amount("amount", text).map(Money::as_fen).ok(), Some(fen), "{text}");
+        }
+    }
+
+    #[test]
+    fn everything_else_is_refused_by_field() {
+        for text in [
+            "",
+            " ",
+            "12.345",
+            "12.340",
+            "0.001",
+            "-1.00",
+            "+1.00",
+            "-0.00",
+            "1e3",
+            "1E3",
+            "12,30",
+            "1_000.00",
+            "1 000.00",
+            " 12.30",
+            "12.30 ",
+            ".50",
+            "12.",
+            ".",
+            "..",
+            "1.2.3",
+            "012.30",
+            "00",
+            "0x10",
+            "NaN",
+            "Infinity",
+            "١٢.٣٠",
+            "１２.３０",
+            "¥12.30",
+            "12.30元",
+            "10000000.01",
+            "99999999999",
+            "92233720368547758.08",
+            "340282366920938463463374607431768211456.00",
+            "12.30\u{0}",
+        ] {
+            let problem = amount("daily_limit", text).expect_err(text);
+            assert_eq!((problem.code(), problem.field_name()), ("invalid_amount", Some("daily_limit")), "{text}");
+        }
+    }
+}
