@@ -3,7 +3,8 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use crate::client::{Answer, Ask, Client};
+use mpss_api_types::{Client, Request, Response};
+
 use crate::fixture::TIMEOUT;
 use crate::seeded::Seeded;
 use crate::trade::{Errand, Goods, Kind, Trade, purchase};
@@ -48,7 +49,7 @@ pub async fn bought(trade: Trade<'_>, more: usize) {
 /// answer or says to wait; what failed all the same.
 pub async fn buy_with_one_retry(trade: Trade<'_>, shop: &Shop, name: &str, stop: &AtomicBool) -> Vec<String> {
     let urls = trade.country.urls("44");
-    let clients: Vec<_> = shop.buyers.iter().map(|_| trade.country.client().another()).collect();
+    let clients: Vec<_> = shop.buyers.iter().map(|_| trade.country.client().clone()).collect();
     let buying = shop.buyers.iter().zip(&clients).enumerate().map(|(number, (buyer, client))| {
         let mut urls = urls.clone();
         async move {
@@ -78,11 +79,11 @@ pub async fn buy_with_one_retry(trade: Trade<'_>, shop: &Shop, name: &str, stop:
 }
 
 /// One retry, at another node, when the first try has no answer or is told to wait.
-async fn try_twice(client: &Client, urls: &[String], ask: &Ask) -> Result<Answer, String> {
+async fn try_twice(client: &Client, urls: &[String], ask: &Request) -> Result<Response, String> {
     let mut failures = Vec::new();
     for url in urls.iter().take(2) {
-        match client.once(url, ask).await {
-            Ok(answer) if !matches!(answer.status, 429 | 503 | 504) => return Ok(answer),
+        match client.send_once(url, ask).await {
+            Ok(answer) if !answer.is_retryable() => return Ok(answer),
             Ok(answer) => failures.push(format!("{url}: {} {}", answer.status, answer.body)),
             Err(error) => failures.push(format!("{url}: {error}")),
         }

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use mpss_api_types::{fen, yuan};
 use mpss_domain::ProvinceId;
 use serde_json::Value;
-
-use super::caller::{fen, yuan};
 
 /// One province's books as one replica told them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -3,6 +3,8 @@
 use std::fmt;
 use std::process::ExitCode;
 
+use mpss_api_types::ClientError;
+
 /// Exit code of a subcommand. Scripts rely on the numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Exit {
@@ -50,6 +52,12 @@ impl Failure {
     /// Something that must not go on.
     pub fn stopped(what: impl Into<String>) -> Self {
         Self { exit: Exit::Stopped, what: what.into() }
+    }
+}
+
+impl From<ClientError> for Failure {
+    fn from(error: ClientError) -> Self {
+        Self::check(error)
     }
 }
 

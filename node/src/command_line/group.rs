@@ -3,11 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use mpss_api_types::{Client, Request, Response};
 use mpss_config::Settings;
-use reqwest::Method;
 use serde_json::Value;
 
-use super::caller::{Answer, Caller};
 use super::{Failure, client_runtime, told};
 use crate::node::NodeTls;
 
@@ -15,7 +14,7 @@ use crate::node::NodeTls;
 pub(super) struct Group {
     /// The URL of each member.
     pub(super) nodes: BTreeMap<u64, String>,
-    caller: Caller,
+    caller: Client,
     deadline: Duration,
     runtime: tokio::runtime::Runtime,
 }
@@ -27,7 +26,7 @@ impl Group {
         let tls = runtime.block_on(async { NodeTls::open(settings) }).map_err(|error| Failure::usage(told(&error)))?;
         Ok(Self {
             nodes: BTreeMap::new(),
-            caller: Caller::over("node", tls.link())?,
+            caller: Client::new("node", tls.link()),
             deadline: settings.door.request_deadline(),
             runtime,
         })
@@ -54,20 +53,20 @@ impl Group {
 
     /// One `GET`, without a second try.
     pub(super) fn look(&self, url: &str, path: &str) -> Result<Value, Failure> {
-        body_of(self.runtime.block_on(self.caller.look(url, path, self.deadline)).map_err(Failure::check)?)
+        body_of(self.runtime.block_on(self.caller.probe(url, path, self.deadline))?)
     }
 
     /// A request to a node that runs, repeated until its outcome is known.
-    pub(super) fn ask(&self, url: &str, method: Method, path: &str, body: Option<&Value>) -> Result<Value, Failure> {
+    pub(super) fn send(&self, url: &str, request: &Request) -> Result<Value, Failure> {
         self.look(url, "/healthz")?;
-        body_of(self.runtime.block_on(self.caller.request(url, method, path, body))?)
+        body_of(self.runtime.block_on(self.caller.send(&[url.to_owned()], request))?)
     }
 }
 
 /// The body of a success; else the problem in one line.
-pub(super) fn body_of(answer: Answer) -> Result<Value, Failure> {
+pub(super) fn body_of(answer: Response) -> Result<Value, Failure> {
     let field = answer.body["field"].as_str().map(|field| format!("{field}: ")).unwrap_or_default();
-    if answer.is_done() {
+    if answer.is_success() {
         Ok(answer.body)
     } else {
         Err(Failure::check(format!("{field}{} ({})", answer.text("detail"), answer.code())))

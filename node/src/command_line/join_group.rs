@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use mpss_api_types::Request;
 use mpss_config::Settings;
 use mpss_tls::folder::{read, write};
-use reqwest::Method;
 use serde_json::json;
 use toml::{Table, Value};
 
@@ -24,7 +24,7 @@ pub(super) fn run(ask: &JoinGroupArguments, printer: &mut Printer) -> Result<(),
     let mut staying = group.nodes.iter().filter(|(number, _)| Some(**number) != ask.replace).map(|(_, url)| url);
     let via = staying.find(|url| group.look(url, "/readyz").is_ok());
     let via = via.ok_or_else(|| Failure::check("no member is ready: a group without a majority cannot be joined"))?;
-    let cluster = || group.ask(via, Method::GET, "/v1/cluster", None);
+    let cluster = || group.send(via, &Request::get("/v1/cluster"));
     if !ask.config.exists() {
         if let Some(number) = ask.replace.filter(|number| !group.nodes.contains_key(number)) {
             return Err(Failure::usage(format!("--replace {number}: the members are {:?}", group.nodes.keys())));
@@ -48,7 +48,7 @@ pub(super) fn run(ask: &JoinGroupArguments, printer: &mut Printer) -> Result<(),
     while group.look(&url, "/healthz").is_err() {
         std::thread::sleep(PAUSE);
     }
-    let change = |body| group.ask(via, Method::POST, "/v1/cluster/members", Some(&body));
+    let change = |body: serde_json::Value| group.send(via, &Request::post("/v1/cluster/members", body));
     let members = |cluster: serde_json::Value| cluster["replicas"].as_array().cloned().unwrap_or_default();
     let voters = || {
         Ok::<BTreeSet<_>, Failure>(

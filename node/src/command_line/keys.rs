@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use reqwest::Method;
+use mpss_api_types::Request;
 use serde::Deserialize;
 
 use super::arguments::KeysSubcommand;
@@ -112,7 +112,7 @@ fn reseal(group: &Group, printer: &mut Printer) -> Result<(), Failure> {
     let url = group.nodes.values().next().expect("a group has members");
     let mut resealed = 0;
     loop {
-        let page = group.ask(url, Method::POST, "/v1/cluster/reseal", None)?;
+        let page = group.send(url, &Request::new("POST", "/v1/cluster/reseal"))?;
         let [seen, anew, unreadable, waiting] =
             ["seen", "resealed", "unreadable", "waiting"].map(|name| page[name].as_u64().unwrap_or(0));
         if unreadable > 0 {

@@ -13,7 +13,6 @@ mod audit;
 mod backup;
 mod books;
 mod ca;
-pub mod caller;
 mod check;
 mod clearing;
 mod client_runtime;

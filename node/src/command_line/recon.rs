@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
+use mpss_api_types::{Client, Request, yuan};
 use mpss_core::accounting::inbox::parse_name;
 use mpss_domain::BusinessDay;
 use mpss_domain::accounting::Counterparty;
@@ -11,7 +12,6 @@ use mpss_http::percent::encoded;
 use serde_json::Value;
 
 use super::arguments::ReconArguments;
-use super::caller::{Caller, yuan};
 use super::{Align, Failure, Printer, Table};
 
 /// Time for the node to take the file.
@@ -41,14 +41,15 @@ pub(super) fn run(arguments: &ReconArguments, printer: &mut Printer) -> Result<(
     let bar = ProgressBar::new_spinner().with_message("sending");
     bar.enable_steady_tick(PAUSE);
     let done = super::client_runtime()?.block_on(async {
-        let (status, body) = caller.post_file(url, &path, bytes, SEND_DEADLINE).await?;
-        if !(200..300).contains(&status) {
-            return Err(Failure::check(format!(
-                "{file} was not taken: {}: {}",
-                text(&body["code"]),
-                text(&body["detail"])
-            )));
+        let upload = Request::new("POST", path).body("application/octet-stream", bytes);
+        let response = caller.with_attempt_timeout(SEND_DEADLINE).send_once(url, &upload).await;
+        let response =
+            response.map_err(|error| Failure::check(format!("{error}; it is safe to send the file again")))?;
+        if !response.is_success() {
+            let (code, detail) = (response.code(), response.text("detail"));
+            return Err(Failure::check(format!("{file} was not taken: {code}: {detail}")));
         }
+        let body = response.body;
         let run = if arguments.check { Value::Null } else { follow(&caller, url, text(&body["run_id"]), &bar).await? };
         Ok((body, run))
     });
@@ -76,12 +77,12 @@ fn in_yuan(fen: &Value) -> String {
 }
 
 /// The run, once it is matched.
-async fn follow(caller: &Caller, url: &str, run: &str, bar: &ProgressBar) -> Result<Value, Failure> {
+async fn follow(caller: &Client, url: &str, run: &str, bar: &ProgressBar) -> Result<Value, Failure> {
     bar.set_style(ProgressStyle::with_template("{msg:9} {wide_bar} {pos}/{len}").expect("a template of ours"));
     loop {
         let answer = caller.get(&[url.to_owned()], &format!("/v1/reconciliations/{run}")).await?;
-        if !answer.is_done() {
-            return Err(Failure::check(format!("the file was taken, but run {run} cannot be read: {}", answer.told())));
+        if !answer.is_success() {
+            return Err(Failure::check(format!("the file was taken, but run {run} cannot be read: {answer}")));
         }
         if !matches!(answer.text("status"), "reading" | "matching") {
             return Ok(answer.body);

@@ -6,12 +6,12 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use mpss_api_types::Client;
 use mpss_cluster::Replica;
 use mpss_config::Settings;
 use mpss_secrets::fingerprints;
 use serde_json::Value;
 
-use super::caller::Caller;
 use super::exit::Failure;
 use super::known_secrets;
 use super::waiting::others;
@@ -56,12 +56,12 @@ fn compare(own: &BTreeMap<String, String>, others: &BTreeMap<u64, BTreeMap<Strin
 
 /// The fingerprints of the nodes that answer and belong to a group with a leader.
 async fn of_group(
-    caller: &Caller,
+    caller: &Client,
     settings: &Settings,
     urls: BTreeMap<u64, String>,
 ) -> BTreeMap<u64, BTreeMap<String, String>> {
     let looks = urls.into_iter().map(|(node, url)| async move {
-        let answer = caller.look(&url, "/v1/cluster", LOOK).await.ok()?;
+        let answer = caller.probe(&url, "/v1/cluster", LOOK).await.ok()?;
         let is_of_group = answer.text("province") == settings.node.province && answer.body["leader"].is_u64();
         let secrets = answer.body["secrets"].as_object().filter(|_| is_of_group)?;
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
@@ -74,7 +74,7 @@ async fn of_group(
 ///
 /// # Errors
 /// [`Failure`] that names the setting, when the group runs with another secret.
-pub(super) async fn check_at_start(caller: &Caller, settings: &Settings) -> Result<(), Failure> {
+pub(super) async fn check_at_start(caller: &Client, settings: &Settings) -> Result<(), Failure> {
     let urls = settings.founders_by_number().into_iter().map(|(node, founder)| (node, founder.public_url.clone()));
     let urls = urls.filter(|(node, _)| *node != settings.node.number).collect();
     let (own, group) = (fingerprints::of(settings), of_group(caller, settings, urls).await);
@@ -90,7 +90,7 @@ pub(super) async fn check_at_start(caller: &Caller, settings: &Settings) -> Resu
 
 /// Goes on comparing, for groups whose nodes start together and nodes that join, and notes in `folders` what the group uses; ends
 /// with what must not go on.
-pub(super) async fn watch(caller: Caller, replica: Replica, settings: Settings, folders: Vec<PathBuf>) -> String {
+pub(super) async fn watch(caller: Client, replica: Replica, settings: Settings, folders: Vec<PathBuf>) -> String {
     let mut status = replica.watch();
     let mut was_compared = false;
     loop {

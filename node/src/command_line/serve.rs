@@ -4,6 +4,7 @@ use std::net::TcpListener;
 use std::sync::Arc;
 use std::time::Duration;
 
+use mpss_api_types::Client;
 use mpss_config::Settings;
 use mpss_core::context::Context;
 use mpss_core::seams::real_seams;
@@ -15,7 +16,6 @@ use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::arguments::ServeArguments;
-use super::caller::Caller;
 use super::exit::{Failure, told};
 use super::printer::Printer;
 use super::ready_file;
@@ -90,7 +90,7 @@ async fn serve(
     let seams = Seams { clock: extension.wrap_clock(seams.clock.clone()), ..seams };
     let (province, number) = (settings.node.province.clone(), settings.node.number);
     let raft_address = settings.listen.raft;
-    let others = Caller::over("node", tls.link())?;
+    let others = Client::new("node", tls.link());
     secrets::check_at_start(&others, &settings).await?;
     known_secrets::check(&settings.node.data_dir, &settings)?;
     let shared = settings.clone();

@@ -3,15 +3,14 @@
 use std::io::IsTerminal;
 use std::path::Path;
 
+use mpss_api_types::{Client, Request};
 use mpss_config::AuthMode;
 use mpss_config::Settings;
 use mpss_domain::ProvinceId;
 use mpss_domain::staff::{Act, Role};
-use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::arguments::staff::{DoorArguments, GrantArguments, PersonSubcommand, StaffSubcommand, TokenSubcommand};
-use super::caller::Caller;
 use super::group::body_of;
 use super::{Align, Failure, Printer, Table, client_runtime, staff_link, told};
 use crate::node::NodeTls;
@@ -29,7 +28,7 @@ pub(super) fn run(command: &StaffSubcommand, printer: &mut Printer) -> Result<()
 /// A blocking client of one node.
 pub(super) struct OperatorDoor {
     url: String,
-    caller: Caller,
+    caller: Client,
     runtime: tokio::runtime::Runtime,
 }
 
@@ -41,21 +40,21 @@ impl OperatorDoor {
         Self::new(url, staff_link::caller(url, None)?)
     }
 
-    fn new(url: &str, caller: Caller) -> Result<Self, Failure> {
+    fn new(url: &str, caller: Client) -> Result<Self, Failure> {
         Ok(Self { url: url.trim_end_matches('/').to_owned(), caller, runtime: client_runtime()? })
     }
 
     pub(super) fn get(&self, path: &str) -> Result<Value, Failure> {
-        self.ask(Method::GET, path, None)
+        self.send(&Request::get(path))
     }
 
-    fn ask(&self, method: Method, path: &str, body: Option<&Value>) -> Result<Value, Failure> {
-        body_of(self.runtime.block_on(self.caller.request(&self.url, method, path, body))?)
+    fn send(&self, request: &Request) -> Result<Value, Failure> {
+        body_of(self.runtime.block_on(self.caller.send(std::slice::from_ref(&self.url), request))?)
     }
 
     /// Prints the secret alone on standard output, for scripts, and what is true now on standard error.
-    fn change(&self, method: Method, path: &str, body: &Value, printer: &mut Printer) -> Result<(), Failure> {
-        let taken = self.ask(method, path, Some(body))?;
+    fn change(&self, method: &'static str, path: &str, body: &Value, printer: &mut Printer) -> Result<(), Failure> {
+        let taken = self.send(&Request::new(method, path).json(body))?;
         if let Some(secret) = taken["secret"].as_str() {
             printer.line(format!("{}{secret}", if secret.starts_with('/') { &self.url } else { "" }));
             printer.flush();
@@ -132,11 +131,8 @@ fn login(url: &str, province: ProvinceId, name: &str, printer: &mut Printer) -> 
     let (password, code) = read("Password: ")
         .zip(read("One-time code: "))
         .ok_or_else(|| Failure::usage("no password and code were given"))?;
-    let session = door.ask(
-        Method::POST,
-        "/v1/staff-sessions",
-        Some(&json!({ "name": name, "password": password, "code": code })),
-    )?;
+    let session =
+        door.send(&Request::post("/v1/staff-sessions", json!({ "name": name, "password": password, "code": code })))?;
     // A shell will run this line.
     let quoted = |text: &str| format!("'{}'", text.replace('\'', ""));
     printer.line(format!(
@@ -152,11 +148,11 @@ fn person(door: &DoorArguments, action: &PersonSubcommand, printer: &mut Printer
     let door =
         if let PersonSubcommand::Recover { config, .. } = action { own_node(config)? } else { OperatorDoor::of(door)? };
     let (method, path, body) = match action {
-        PersonSubcommand::Add(ask) => (Method::POST, ask.name.clone(), grant(ask)),
-        PersonSubcommand::Role(ask) => (Method::PUT, ask.name.clone(), grant(ask)),
-        PersonSubcommand::Invite { name } => (Method::POST, format!("{name}/invitation"), json!({})),
-        PersonSubcommand::Suspend { name } => (Method::POST, format!("{name}/suspend"), json!({})),
-        PersonSubcommand::Recover { name, .. } => (Method::POST, format!("{name}/recovery"), json!({})),
+        PersonSubcommand::Add(ask) => ("POST", ask.name.clone(), grant(ask)),
+        PersonSubcommand::Role(ask) => ("PUT", ask.name.clone(), grant(ask)),
+        PersonSubcommand::Invite { name } => ("POST", format!("{name}/invitation"), json!({})),
+        PersonSubcommand::Suspend { name } => ("POST", format!("{name}/suspend"), json!({})),
+        PersonSubcommand::Recover { name, .. } => ("POST", format!("{name}/recovery"), json!({})),
         PersonSubcommand::List => {
             let columns =
                 ["/name", "/status", "/grant/roles", "/grant/sp_id", "/grant/msisdn", "/grant/company_account"];
@@ -176,7 +172,7 @@ fn own_node(config: &Path) -> Result<OperatorDoor, Failure> {
         AuthMode::Production => format!("https://{}", settings.listen.operator),
         AuthMode::Development => format!("http://{}", settings.listen.public),
     };
-    Ok(OperatorDoor { url, caller: Caller::over("recover", tls.link())?, runtime })
+    Ok(OperatorDoor { url, caller: Client::new("recover", tls.link()), runtime })
 }
 
 fn token(door: &OperatorDoor, action: &TokenSubcommand, printer: &mut Printer) -> Result<(), Failure> {
@@ -186,7 +182,7 @@ fn token(door: &OperatorDoor, action: &TokenSubcommand, printer: &mut Printer) -
             ("channels", token, json!({ "daily_ceiling": daily_ceiling }))
         }
         TokenSubcommand::End { name } => {
-            return door.change(Method::POST, &format!("/v1/tokens/{name}/end"), &json!({}), printer);
+            return door.change("POST", &format!("/v1/tokens/{name}/end"), &json!({}), printer);
         }
         TokenSubcommand::List => {
             let columns = ["/name", "/good", "/maker", "/roles", "/daily_ceiling", "/from", "/until", "/used_at"];
@@ -195,7 +191,7 @@ fn token(door: &OperatorDoor, action: &TokenSubcommand, printer: &mut Printer) -
         }
     };
     (body["days"], body["from"]) = (json!(token.days), json!(token.from));
-    door.change(Method::PUT, &format!("/v1/{kind}/{}", token.name), &body, printer)
+    door.change("PUT", &format!("/v1/{kind}/{}", token.name), &body, printer)
 }
 
 #[cfg(test)]

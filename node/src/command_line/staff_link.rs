@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_api::development::{authorization, default_token};
+use mpss_api_types::Client;
 use mpss_domain::ProvinceId;
 use mpss_routing::http::{NoReply, NodeLink, sockets, sockets_of};
 use mpss_routing::{PeerCall, PeerReply};
@@ -11,7 +12,6 @@ use mpss_runtime::BoxFuture;
 use mpss_secrets::staff_keys::issuer_of;
 use parking_lot::Mutex;
 
-use super::caller::Caller;
 use super::exit::{Failure, told};
 use super::secret_files::pepper;
 
@@ -46,9 +46,9 @@ impl NodeLink for PlainLink {
 
 /// A caller for nodes like the one at `url`. `MPSS_TOKEN` may have one credential for each province, with commas between;
 /// without `province` the first counts.
-pub(super) fn caller(url: &str, province: Option<ProvinceId>) -> Result<Caller, Failure> {
+pub(super) fn caller(url: &str, province: Option<ProvinceId>) -> Result<Client, Failure> {
     if url.starts_with("http://") {
-        return Caller::over(&pepper()[..32], Arc::new(PlainLink(sockets())));
+        return Ok(Client::new(&pepper()[..32], Arc::new(PlainLink(sockets()))));
     }
     let tokens = std::env::var("MPSS_TOKEN").unwrap_or_default();
     let mut tokens = tokens.split(',').filter_map(|token| Some((issuer_of(token)?.0, token)));
@@ -59,7 +59,7 @@ pub(super) fn caller(url: &str, province: Option<ProvinceId>) -> Result<Caller, 
     with_token(url, province, Some(token.to_owned()))
 }
 
-pub(super) fn with_token(url: &str, province: ProvinceId, token: Option<String>) -> Result<Caller, Failure> {
+pub(super) fn with_token(url: &str, province: ProvinceId, token: Option<String>) -> Result<Client, Failure> {
     let path = std::env::var_os("MPSS_CA")
         .ok_or_else(|| Failure::usage(format!("MPSS_CA must name root.pem or {province}.pem")))?;
     let ca = mpss_tls::folder::read(path.as_ref(), |text| Ok(text.to_owned()))?;
@@ -68,7 +68,7 @@ pub(super) fn with_token(url: &str, province: ProvinceId, token: Option<String>)
         .transpose()?;
     drop(mpss_tls::client_of(url, province, &ca, own.as_deref())?);
     let link = StaffLink { province, ca, own, token: Mutex::new(token), last_failure: Arc::default() };
-    Caller::over(&pepper()[..32], Arc::new(link))
+    Ok(Client::new(&pepper()[..32], Arc::new(link)))
 }
 
 impl NodeLink for StaffLink {

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use mpss_api_types::Client;
 use serde::Serialize;
 use serde_json::Value;
 
 use super::arguments::StatusArguments;
-use super::caller::Caller;
 use super::client_runtime;
 use super::exit::Failure;
 use super::printer::{Align, Paint, Printer, Table};
@@ -83,7 +83,7 @@ struct Seen {
 }
 
 /// Polls the nodes that were named and the other nodes of their groups.
-async fn look_once(arguments: &StatusArguments, caller: &Caller) -> Vec<Seen> {
+async fn look_once(arguments: &StatusArguments, caller: &Client) -> Vec<Seen> {
     let deadline = Duration::from_millis(arguments.deadline_ms);
     let named = arguments.url.iter().map(|url| (url.trim_end_matches('/').to_owned(), None));
     let mut open: Vec<(String, Option<(String, u64)>)> = named.collect();
@@ -115,25 +115,25 @@ async fn look_once(arguments: &StatusArguments, caller: &Caller) -> Vec<Seen> {
 }
 
 /// One node; what is expected there is told of one that does not answer.
-async fn look_at(caller: &Caller, url: &str, expected: Option<&(String, u64)>, deadline: Duration) -> Seen {
+async fn look_at(caller: &Client, url: &str, expected: Option<&(String, u64)>, deadline: Duration) -> Seen {
     let (cluster, ready, books) = tokio::join!(
-        caller.look(url, "/v1/cluster", deadline),
-        caller.look(url, "/readyz", deadline),
-        caller.look(url, "/v1/trial-balance", deadline),
+        caller.probe(url, "/v1/cluster", deadline),
+        caller.probe(url, "/readyz", deadline),
+        caller.probe(url, "/v1/trial-balance", deadline),
     );
     let mut seen = match cluster {
-        Ok(answer) if answer.is_done() => read_cluster(&answer.body),
-        Ok(answer) => Seen { error: Some(answer.told()), ..Seen::default() },
-        Err(why) => Seen { error: Some(why), ..Seen::default() },
+        Ok(answer) if answer.is_success() => read_cluster(&answer.body),
+        Ok(answer) => Seen { error: Some(answer.to_string()), ..Seen::default() },
+        Err(why) => Seen { error: Some(why.into()), ..Seen::default() },
     };
     url.clone_into(&mut seen.url);
     (seen.healthy, seen.health) = match ready {
-        Ok(answer) if answer.is_done() => (true, "ready".to_owned()),
-        Ok(answer) => (false, answer.told()),
-        Err(why) => (false, why),
+        Ok(answer) if answer.is_success() => (true, "ready".to_owned()),
+        Ok(answer) => (false, answer.to_string()),
+        Err(why) => (false, why.into()),
     };
     if let Ok(answer) = books
-        && answer.is_done()
+        && answer.is_success()
     {
         seen.books = Some((answer.text("debits").to_owned(), answer.text("credits").to_owned()));
         seen.log_index = answer.body["log_index"].as_u64();

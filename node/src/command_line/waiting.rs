@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use mpss_api_types::Client;
 use mpss_cluster::Replica;
 use mpss_config::Settings;
-
-use super::caller::Caller;
 
 /// Without a leader for so long: an election takes less.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -16,7 +15,7 @@ const PAUSE: Duration = Duration::from_secs(15);
 const LOOK: Duration = Duration::from_secs(1);
 
 /// Looks on until the node ends.
-pub(super) async fn explain(caller: Caller, replica: Replica, settings: Settings) {
+pub(super) async fn explain(caller: Client, replica: Replica, settings: Settings) {
     let mut status = replica.watch();
     loop {
         let led = tokio::time::timeout(PATIENCE, status.wait_for(|status| status.leader.is_some())).await;
@@ -50,8 +49,8 @@ pub(super) fn others(settings: &Settings, status: &mpss_cluster::ReplicaStatus) 
 }
 
 /// What keeps a node from being one of the group; nothing when it is there.
-async fn look(caller: &Caller, settings: &Settings, node: u64, url: &str) -> Option<String> {
-    let Ok(answer) = caller.look(url, "/v1/cluster", LOOK).await else {
+async fn look(caller: &Client, settings: &Settings, node: u64, url: &str) -> Option<String> {
+    let Ok(answer) = caller.probe(url, "/v1/cluster", LOOK).await else {
         return Some(format!("node {node} at {url} does not answer"));
     };
     let (own, province) = (answer.body["told_by"].as_u64()?, answer.text("province").to_owned());

@@ -67,7 +67,7 @@ pub async fn outage(trade: Trade<'_>, market: &Market, province: &str, number: u
             urls.rotate_left(first);
             probes.push(async move {
                 let job = Errand { ask, kind: Kind::Purchase { sp_accepts: true } };
-                let response = trade.client.ask(&urls, &job.ask, PROBE_TIMEOUT).await;
+                let response = trade.client.send_within(&urls, &job.ask, PROBE_TIMEOUT).await;
                 match &response {
                     Ok(response) => trade.record.note(province, &job.kind, response),
                     Err(_) => trade.record.rows().unknown.push((province.into(), job)),

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use mpss_api_types::Request;
 use serde::{Deserialize, Serialize};
 
 use super::disk::SmallDisk;
@@ -454,8 +455,8 @@ impl FaultInjector<'_> {
     }
 
     async fn is_ready(self, node: &Node) -> Result<(), String> {
-        let request = crate::processes::client::Ask::get("/readyz".into());
-        let response = self.trade.client.once(&node.url(), &request).await?;
+        let request = Request::get("/readyz");
+        let response = self.trade.client.send_once(&node.url(), &request).await?;
         if response.status == 200 { Ok(()) } else { Err(format!("{} {}", response.status, response.body)) }
     }
 }

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use mpss_api_types::Response;
 use serde_json::Value;
 
-use crate::processes::client::Answer;
 use crate::processes::trade::province_of;
 use crate::record::Line;
 
@@ -55,7 +55,7 @@ pub enum Outcome {
 impl Outcome {
     /// Classifies a response: done, refused, or unknown.
     #[must_use]
-    pub fn of(response: &Result<Answer, String>) -> Self {
+    pub fn of(response: &Result<Response, String>) -> Self {
         match response {
             Ok(response) if response.is_success() => Self::Done {
                 at: position(&response.body),

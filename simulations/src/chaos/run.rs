@@ -9,6 +9,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use futures::FutureExt;
 use indicatif::{ProgressBar, ProgressStyle};
+use mpss_api_types::Request;
 
 use super::disk::SmallDisk;
 use super::failover::Failover;
@@ -21,7 +22,6 @@ use super::schedule::Schedule;
 use super::watch::Watch;
 use super::workload::{self, Market, Person, sp_of};
 use super::{positions, sync_errors};
-use crate::processes::client::Ask;
 use crate::processes::country::{Country, CountryPlan};
 use crate::processes::seeded::Seeded;
 use crate::processes::trade::{Record, Trade};
@@ -239,7 +239,7 @@ impl Chaos<'_> {
         let (stop_injecting, stop_workload, stop_watching) =
             (AtomicBool::new(false), AtomicBool::new(false), AtomicBool::new(false));
         let seeded = Seeded::new(plan.seed);
-        let clients: Vec<_> = (0..CLIENTS).map(|_| trade.client.another()).collect();
+        let clients: Vec<_> = (0..CLIENTS).map(|_| trade.client.clone()).collect();
         let subscribers = clients.iter().enumerate().map(|(number, client)| {
             let seeded = seeded.fork(&format!("person {number}"));
             Person::new(trade.with(client), market, history, contradictions, number, seeded).live(&stop_workload)
@@ -290,7 +290,7 @@ impl Chaos<'_> {
 async fn wait_until_all_ready(trade: Trade<'_>) -> Result<(), String> {
     for node in trade.country.nodes() {
         patience::asked(&format!("{} serves again", node.name()), RECOVERY_TIMEOUT, async || {
-            let response = trade.client.once(&node.url(), &Ask::get("/readyz".into())).await?;
+            let response = trade.client.send_once(&node.url(), &Request::get("/readyz")).await?;
             if response.status == 200 { Ok(()) } else { Err(format!("{} {}", response.status, response.body)) }
         })
         .await?;

@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use mpss_api::development;
+use mpss_api_types::{Client, Request, Response, yuan};
 use serde_json::{Value, json};
 
 use super::history::{Event, History, Outcome};
-use crate::processes::client::{Answer, Ask, Client, yuan};
 use crate::processes::country::NATIONAL;
 use crate::processes::number_table;
 use crate::processes::seeded::Seeded;
@@ -90,7 +91,7 @@ impl Market {
 
     /// Returns the `turn`th of a series of purchases at `serving` that are valid at any time.
     #[must_use]
-    pub fn plain_purchase(&self, serving: &str, key: &str, turn: usize) -> Ask {
+    pub fn plain_purchase(&self, serving: &str, key: &str, turn: usize) -> Request {
         let home = if serving == NATIONAL { &self.provinces[turn % self.provinces.len()] } else { serving };
         let product = if serving == NATIONAL { &self.national } else { &self.local[home] };
         let buyers = &self.subscribers[home];
@@ -119,7 +120,7 @@ pub struct Person<'a> {
 struct PastRequest {
     province: String,
     job: Errand,
-    response: Answer,
+    response: Response,
     /// Whether the whole response must be identical on a repeat. Otherwise only the status, ids, amount and code must
     /// be.
     is_exact: bool,
@@ -128,7 +129,7 @@ struct PastRequest {
 /// Returns an HTTP client with the workload's short timeout per attempt.
 #[must_use]
 pub fn caller() -> Client {
-    Client::with_deadline(ATTEMPT_TIMEOUT)
+    development::client("test").recording().with_attempt_timeout(ATTEMPT_TIMEOUT)
 }
 
 impl<'a> Person<'a> {
@@ -185,7 +186,7 @@ impl<'a> Person<'a> {
                 if let Some((serving, order, amount)) = self.random_paid_order() {
                     let part = 1 + i64::try_from(self.seeded.below(amount.unsigned_abs())).expect("an amount");
                     let body = json!({ "amount": yuan(part), "reason": "buyer asked" });
-                    let ask = Ask::post(format!("/v1/orders/{order}/refunds"), key, body);
+                    let ask = Request::post(format!("/v1/orders/{order}/refunds"), body).with_key(key);
                     let kind = Kind::Refund { order_id: order.clone(), amount: part };
                     self.run("refund", &serving, &order, Errand { ask, kind }, false).await;
                 }
@@ -193,7 +194,7 @@ impl<'a> Person<'a> {
             17 => {
                 if let Some((serving, order, _)) = self.random_paid_order() {
                     let body = json!({ "reason": "buyer asked" });
-                    let ask = Ask::post(format!("/v1/orders/{order}/reversal"), key, body);
+                    let ask = Request::post(format!("/v1/orders/{order}/reversal"), body).with_key(key);
                     let kind = Kind::Reversal { order_id: order.clone() };
                     self.run("reversal", &serving, &order, Errand { ask, kind }, false).await;
                 }
@@ -226,7 +227,7 @@ impl<'a> Person<'a> {
             "payer_msisdn": payer, "payee_msisdn": payee, "amount": yuan(amount), "payment_password": PASSWORD,
         });
         let kind = Kind::Transfer { payer: payer.into(), payee };
-        let job = Errand { ask: Ask::post("/v1/transfers", key, body), kind };
+        let job = Errand { ask: Request::post("/v1/transfers", body).with_key(key), kind };
         self.run("transfer", home, payer, job, false).await;
     }
 
@@ -236,17 +237,15 @@ impl<'a> Person<'a> {
         let job = Errand { ask, kind: Kind::Purchase { sp_accepts: true } };
         let begun = self.history.now();
         let (client, request) = (self.trade.client, &job.ask);
-        let sent = self
-            .trade
-            .country
-            .urls(home)
-            .into_iter()
-            .map(|url| async move { client.ask(&[url], request, ATTEMPT_TIMEOUT).await });
+        let sent =
+            self.trade.country.urls(home).into_iter().map(|url| async move {
+                client.send_within(&[url], request, ATTEMPT_TIMEOUT).await.map_err(String::from)
+            });
         let responses: Vec<_> = futures::future::join_all(sent).await;
         for response in &responses {
             self.record_outcome("at all nodes", home, buyer, &job, begun, response);
         }
-        let done: Vec<&Answer> = responses.iter().flatten().filter(|response| response.is_success()).collect();
+        let done: Vec<&Response> = responses.iter().flatten().filter(|response| response.is_success()).collect();
         for pair in done.windows(2) {
             self.compare(&job, pair[0], pair[1], true);
         }
@@ -271,7 +270,7 @@ impl<'a> Person<'a> {
     async fn read_balance(&mut self, home: &str, msisdn: &str) {
         let account = self.trade.record.rows().wallets[msisdn].account_id.clone();
         let begun = self.history.now();
-        let response = self.send(home, &Ask::get(format!("/v1/accounts/{account}"))).await;
+        let response = self.send(home, &Request::get(format!("/v1/accounts/{account}"))).await;
         self.note("balance", home, &account, None, begun, &response);
     }
 
@@ -288,11 +287,11 @@ impl<'a> Person<'a> {
     }
 
     /// Sends a request to the nodes of a province in turn, starting with a random one.
-    async fn send(&mut self, province: &str, request: &Ask) -> Result<Answer, String> {
+    async fn send(&mut self, province: &str, request: &Request) -> Result<Response, String> {
         let mut urls = self.trade.country.urls(province);
         let first = self.seeded.index(urls.len());
         urls.rotate_left(first);
-        let response = self.trade.client.ask(&urls, request, REQUEST_TIMEOUT).await?;
+        let response = self.trade.client.send_within(&urls, request, REQUEST_TIMEOUT).await?;
         // After a server error the outcome is unknown.
         if response.status >= 500 { Err(format!("{} {}", response.status, response.body)) } else { Ok(response) }
     }
@@ -304,7 +303,7 @@ impl<'a> Person<'a> {
         about: &str,
         job: &Errand,
         begun: Duration,
-        response: &Result<Answer, String>,
+        response: &Result<Response, String>,
     ) {
         match response {
             Ok(response) => self.trade.record.note(province, &job.kind, response),
@@ -320,7 +319,7 @@ impl<'a> Person<'a> {
         about: &str,
         key: Option<&str>,
         begun: Duration,
-        response: &Result<Answer, String>,
+        response: &Result<Response, String>,
     ) {
         self.history.note(Event {
             caller: self.number,
@@ -334,7 +333,7 @@ impl<'a> Person<'a> {
         });
     }
 
-    fn compare(&self, job: &Errand, first: &Answer, repeated: &Answer, is_exact: bool) {
+    fn compare(&self, job: &Errand, first: &Response, repeated: &Response, is_exact: bool) {
         let Some(what) = contradiction(first, repeated, is_exact) else { return };
         let key = job.ask.key.clone().unwrap_or_default();
         let at_ms = u64::try_from(self.history.now().as_millis()).unwrap_or(u64::MAX);
@@ -363,9 +362,9 @@ impl<'a> Person<'a> {
 }
 
 /// Describes the difference between two responses to one request, if any.
-fn contradiction(first: &Answer, repeated: &Answer, is_exact: bool) -> Option<String> {
+fn contradiction(first: &Response, repeated: &Response, is_exact: bool) -> Option<String> {
     const NAMES: [&str; 6] = ["order_id", "payment_id", "refund_id", "transfer_id", "amount", "code"];
-    let describe = |response: &Answer| format!("{} {}", response.status, response.body);
+    let describe = |response: &Response| format!("{} {}", response.status, response.body);
     let differs = if is_exact {
         (first.status, &first.body) != (repeated.status, &repeated.body)
     } else {
@@ -380,8 +379,8 @@ fn contradiction(first: &Answer, repeated: &Answer, is_exact: bool) -> Option<St
 mod tests {
     use super::*;
 
-    fn response(status: u16, body: Value) -> Answer {
-        Answer { status, replayed: false, body, content_type: String::new(), retry_after: None, tries: 1 }
+    fn response(status: u16, body: Value) -> Response {
+        mpss_routing::PeerReply { status, headers: Vec::new(), body: body.to_string().into() }.into()
     }
 
     #[test]

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::StreamExt;
+use mpss_api_types::{Request, expect_fen, yuan};
 use serde_json::Value;
 
-use super::client::{Ask, fen, yuan};
 use super::trade::{Bought, Rows, Trade, is_final};
 use super::{patience, trade};
 
@@ -126,12 +126,12 @@ async fn agreed(trade: Trade<'_>, province: &str) -> Result<(Value, usize), Stri
         let mut positions = BTreeSet::new();
         let nodes = trade.country.nodes_of(province);
         for node in nodes.iter().filter(|node| node.process.runs()) {
-            let answer = trade.client.once(&node.url(), &Ask::get("/v1/trial-balance".into())).await?;
+            let answer = trade.client.send_once(&node.url(), &Request::get("/v1/trial-balance")).await?;
             if answer.status != 200 {
                 return Err(format!("{}: {} {}", node.process.name(), answer.status, answer.body));
             }
             let position = answer.body["log_index"].as_u64().expect("a log position");
-            let digest = answer.text("digest");
+            let digest = answer.expect_text("digest");
             let (first, _) = seen.entry(position).or_insert_with(|| (digest.clone(), answer.body.clone()));
             if *first != digest {
                 return Ok(Err(format!("{}: another digest at log entry {position}", node.name())));
@@ -201,7 +201,7 @@ pub fn credit_of(balance: &Value, named: impl Fn(&str) -> bool) -> i128 {
 }
 
 fn amount(value: &Value) -> i128 {
-    fen(value.as_str().unwrap_or_else(|| panic!("{value} is no amount"))).into()
+    expect_fen(value.as_str().unwrap_or_else(|| panic!("{value} is no amount"))).into()
 }
 
 /// Sends again what nobody answered, until it is answered.
@@ -209,7 +209,7 @@ async fn resolve(trade: Trade<'_>) -> (usize, Vec<String>) {
     let unknown = std::mem::take(&mut trade.record.rows().unknown);
     let (mut resolved, mut wrong) = (0, Vec::new());
     for (province, errand) in unknown {
-        match trade.client.ask(&trade.country.urls(&province), &errand.ask, REST_BOUND).await {
+        match trade.client.send_within(&trade.country.urls(&province), &errand.ask, REST_BOUND).await {
             Ok(answer) => {
                 trade.record.note(&province, &errand.kind, &answer);
                 resolved += 1;
@@ -229,8 +229,8 @@ async fn all_final(trade: Trade<'_>, wrong: &mut Vec<String>) -> BTreeMap<String
             if answer.status != 200 {
                 return Ok(Err(format!("acknowledged, and not there: {id}: {} {}", answer.status, answer.body)));
             }
-            let pending = answer.body["refund_pending"].as_str().is_some_and(|pending| fen(pending) > 0);
-            let rests = is_final(&answer.text("status")) && !pending;
+            let pending = answer.body["refund_pending"].as_str().is_some_and(|pending| expect_fen(pending) > 0);
+            let rests = is_final(&answer.expect_text("status")) && !pending;
             if rests { Ok(Ok(answer.body)) } else { Err(answer.body.to_string()) }
         })
         .await;
@@ -261,11 +261,11 @@ async fn all_transfers(trade: Trade<'_>, wrong: &mut Vec<String>) -> BTreeMap<St
     let mut answers = Vec::new();
     for (id, sent) in transfers {
         let answer = patience::asked(&format!("transfer {id} is final"), REST_BOUND, async || {
-            let answer = trade.ask(&sent.province, &Ask::get(format!("/v1/transfers/{id}"))).await?;
+            let answer = trade.ask(&sent.province, &Request::get(format!("/v1/transfers/{id}"))).await?;
             if answer.status != 200 {
                 return Ok(Err(format!("acknowledged, and not there: {id}: {} {}", answer.status, answer.body)));
             }
-            let settled = matches!(answer.text("status").as_str(), "completed" | "returned");
+            let settled = matches!(answer.expect_text("status").as_str(), "completed" | "returned");
             if settled { Ok(Ok(answer.body)) } else { Err(answer.body.to_string()) }
         })
         .await;
@@ -278,10 +278,10 @@ async fn all_transfers(trade: Trade<'_>, wrong: &mut Vec<String>) -> BTreeMap<St
 fn order_differs(id: &str, bought: &Bought, order: &Value) -> Option<String> {
     let text = |name: &str| order[name].as_str().unwrap_or_default();
     let status = text("status");
-    let refunded = fen(text("refunded"));
+    let refunded = expect_fen(text("refunded"));
     let acknowledged: i64 = bought.refunds.iter().sum();
     if text("msisdn") != format!("{}****{}", &bought.msisdn[..3], &bought.msisdn[7..])
-        || fen(text("amount")) != bought.amount
+        || expect_fen(text("amount")) != bought.amount
         || text("payment_id") != bought.payment_id
     {
         return Some(format!("{id} is another order than the one acknowledged: {order} against {bought:?}"));
@@ -308,7 +308,10 @@ fn order_differs(id: &str, bought: &Bought, order: &Value) -> Option<String> {
 fn cost(order: &Value) -> i64 {
     match order["status"].as_str().unwrap_or_default() {
         "declined" | "reversed" => 0,
-        _ => fen(order["amount"].as_str().unwrap_or_default()) - fen(order["refunded"].as_str().unwrap_or_default()),
+        _ => {
+            expect_fen(order["amount"].as_str().unwrap_or_default())
+                - expect_fen(order["refunded"].as_str().unwrap_or_default())
+        }
     }
 }
 
@@ -336,7 +339,7 @@ fn expected_balances(
     }
     for (id, transfer) in transfers.iter().filter(|(_, transfer)| transfer["status"] == "completed") {
         let sent = &rows.transfers[id];
-        if fen(transfer["amount"].as_str().unwrap_or_default()) != sent.amount {
+        if expect_fen(transfer["amount"].as_str().unwrap_or_default()) != sent.amount {
             wrong.push(format!("{id} moved another amount than {}: {transfer}", yuan(sent.amount)));
         }
         move_by(&sent.payer, -sent.amount);
@@ -395,11 +398,11 @@ pub async fn statement(trade: Trade<'_>, province: &str, account: &str) -> (Vec<
     let (mut entries, mut cursor) = (Vec::new(), None::<String>);
     for _ in 0..PAGES_MAX {
         let query = cursor.map(|cursor| format!("?cursor={cursor}")).unwrap_or_default();
-        let page = trade.must(province, &Ask::get(format!("/v1/accounts/{account}/statement{query}"))).await.body;
+        let page = trade.must(province, &Request::get(format!("/v1/accounts/{account}/statement{query}"))).await.body;
         entries.extend(page["entries"].as_array().expect("entries").iter().cloned());
         cursor = page["next_cursor"].as_str().map(str::to_owned);
         if cursor.is_none() {
-            let sum = entries.iter().map(|entry| fen(entry["amount"].as_str().unwrap_or("0.00"))).sum();
+            let sum = entries.iter().map(|entry| expect_fen(entry["amount"].as_str().unwrap_or("0.00"))).sum();
             return (entries, sum);
         }
     }

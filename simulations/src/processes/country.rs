@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use mpss_api::development::UNLIMITED_CALLERS;
+use mpss_api::development::{self, UNLIMITED_CALLERS};
+use mpss_api_types::{Client, Request};
 use serde_json::Value;
 
-use super::client::{Ask, Client};
 use super::outside::Outside;
 use super::process::Process;
 use super::{patience, ports, reaper};
@@ -192,7 +192,8 @@ impl Country {
         let (sp, sms) = (simulator("sp"), simulator("sms"));
         let outside = plan.rails.then(|| Outside::start(&plan.program, &folder));
         let nodes = Mutex::default();
-        let country = Self { folder, keeps, plan, nodes, sp, sms, outside, client: Client::new() };
+        let country =
+            Self { folder, keeps, plan, nodes, sp, sms, outside, client: development::client("test").recording() };
         let provinces = country.plan.provinces.clone();
         for (province, replicas) in &provinces {
             let nodes = (1..=*replicas).map(|number| Arc::new(country.place(province, number))).collect();
@@ -274,7 +275,8 @@ impl Country {
     /// # Panics
     /// When the simulator does not answer.
     pub async fn sp_behaves(&self, sp: &str, behaviour: Value) {
-        let answer = self.client.once(&self.sp.url, &Ask::put(format!("/simulator/sps/{sp}"), behaviour)).await;
+        let answer =
+            self.client.send_once(&self.sp.url, &Request::put(format!("/simulator/sps/{sp}"), behaviour)).await;
         assert_eq!(answer.expect("the simulator answers").status, 200);
     }
 
@@ -283,8 +285,8 @@ impl Country {
     /// # Panics
     /// When the simulator does not answer.
     pub async fn sp_saw(&self, sp: &str, order: &str) -> Value {
-        let ask = Ask::get(format!("/simulator/sps/{sp}/orders/{order}"));
-        self.client.once(&self.sp.url, &ask).await.expect("the simulator answers").body
+        let ask = Request::get(format!("/simulator/sps/{sp}/orders/{order}"));
+        self.client.send_once(&self.sp.url, &ask).await.expect("the simulator answers").body
     }
 
     /// What the simulated SMS centre was sent for one number.
@@ -292,8 +294,8 @@ impl Country {
     /// # Panics
     /// When the simulator does not answer.
     pub async fn texts_of(&self, msisdn: &str) -> Value {
-        let ask = Ask::get(format!("/simulator/sms/{msisdn}"));
-        self.client.once(&self.sms.url, &ask).await.expect("the simulator answers").body
+        let ask = Request::get(format!("/simulator/sms/{msisdn}"));
+        self.client.send_once(&self.sms.url, &ask).await.expect("the simulator answers").body
     }
 
     /// Simulated external systems that hold subscribers' money.
@@ -350,10 +352,10 @@ impl Country {
     /// # Panics
     /// When it is not in time, or has ended.
     pub async fn ready(&self, node: &Node) {
-        let ask = Ask::get("/readyz".into());
+        let ask = Request::get("/readyz");
         patience::until(&format!("{} is ready", node.process.name()), READY_BOUND, async || {
             assert!(node.process.runs(), "{} has ended\n{}", node.process.name(), node.process.log_tail());
-            let answer = self.client.once(&node.url(), &ask).await?;
+            let answer = self.client.send_once(&node.url(), &ask).await?;
             if answer.status == 200 { Ok(()) } else { Err(format!("{} {}", answer.status, answer.body)) }
         })
         .await;
@@ -374,7 +376,9 @@ impl Country {
     pub async fn leads(&self, province: &str) -> Result<Arc<Node>, String> {
         patience::asked(&format!("{province} has a leader"), READY_BOUND, async || {
             for node in self.nodes_of(province) {
-                let Ok(answer) = self.client.once(&node.url(), &Ask::get("/v1/cluster".into())).await else { continue };
+                let Ok(answer) = self.client.send_once(&node.url(), &Request::get("/v1/cluster")).await else {
+                    continue;
+                };
                 let named = answer.body["leader"].as_u64();
                 let leader = self.nodes_of(province).into_iter().find(|node| Some(node.number) == named);
                 // A node that is down can not lead; whoever names it has not noticed yet.

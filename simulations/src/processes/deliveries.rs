@@ -19,7 +19,7 @@ pub async fn not_handed_out_once(trade: Trade<'_>, sp: &str, serving: &str) -> V
         taken_here.map(|(id, _)| id.clone()).collect()
     };
     let looks = orders.into_iter().map(|id| async move {
-        let status = trade.order(serving, &id, 0).await.expect("known").text("status");
+        let status = trade.order(serving, &id, 0).await.expect("known").expect_text("status");
         assert!(is_final(&status), "{id} is {status}");
         let seen = trade.country.sp_saw(sp, &id).await;
         let times = seen["delivered"].as_u64().unwrap_or(0);

@@ -10,9 +10,7 @@
 //! waits for has happened or its bound is over. Unlike the rest of this crate nothing is virtual: the
 //! clocks are the machine's own, apart from the fixed start of business time in [`clock`].
 
-pub mod attempts;
 pub mod books;
-pub mod client;
 pub mod clock;
 pub mod country;
 pub mod deliveries;

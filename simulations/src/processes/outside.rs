@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::time::Duration;
 
+use mpss_api_types::{Client, Request};
 pub use mpss_simulators::upp::Heard;
 use serde_json::{Value, json};
 
-use super::client::{Ask, Client};
 use super::process::Process;
 use super::{patience, ports};
 
@@ -131,7 +131,7 @@ impl Outside {
     /// When the simulator does not answer.
     pub async fn upp_has(&self, client: &Client, msisdn: &str, fen: i64) {
         let purse = Purse::Upp(msisdn.into());
-        self.asked(client, &purse, Ask::put(purse.path(), json!({ "balance_fen": fen }))).await;
+        self.asked(client, &purse, Request::put(purse.path(), json!({ "balance_fen": fen }))).await;
     }
 
     /// Prints a recharge card: `state` is `active`, `not_active`, `expired`, `set_aside` or `used`.
@@ -141,7 +141,7 @@ impl Outside {
     pub async fn recharge_card(&self, client: &Client, pin: &str, worth_fen: i64, state: &str) {
         let purse = Purse::Recharge(pin.into());
         let card = json!({ "worth_fen": worth_fen, "state": state });
-        self.asked(client, &purse, Ask::put(purse.path(), card)).await;
+        self.asked(client, &purse, Request::put(purse.path(), card)).await;
     }
 
     /// Has the UPP ask for something, as often as it takes to be answered: `verb` is `payment`, `query`, `reversal`,
@@ -156,9 +156,10 @@ impl Outside {
         errand: Value,
         bound: Duration,
     ) -> Result<Heard, String> {
-        let ask = Ask::post(format!("/simulator/upp/orders/{number}/{verb}"), format!("{verb}-{number}"), errand);
+        let ask = Request::post(format!("/simulator/upp/orders/{number}/{verb}"), errand)
+            .with_key(format!("{verb}-{number}"));
         patience::asked(&format!("the UPP is answered, {verb} of {number}"), bound, async || {
-            let answer = client.once(&format!("http://{}", self.upp), &ask).await?;
+            let answer = client.send_once(&format!("http://{}", self.upp), &ask).await?;
             let status = answer.body["status"].as_u64().unwrap_or_default();
             let heard = Heard { status: status.try_into().unwrap_or_default(), body: answer.body["body"].clone() };
             if answer.status == 200 && heard.is_answer() { Ok(heard) } else { Err(answer.body.to_string()) }
@@ -171,8 +172,8 @@ impl Outside {
     /// # Panics
     /// When the simulator does not answer.
     pub async fn upp_knows(&self, client: &Client, number: &str) -> Value {
-        let ask = Ask::get(format!("/simulator/upp/orders/{number}"));
-        client.once(&format!("http://{}", self.upp), &ask).await.expect("the simulator answers").body
+        let ask = Request::get(format!("/simulator/upp/orders/{number}"));
+        client.send_once(&format!("http://{}", self.upp), &ask).await.expect("the simulator answers").body
     }
 
     /// Sets what becomes of the next notices about an order of the UPP.
@@ -180,8 +181,8 @@ impl Outside {
     /// # Panics
     /// When the simulator does not answer.
     pub async fn upp_listens(&self, client: &Client, number: &str, manner: Value) {
-        let ask = Ask::put(format!("/simulator/upp/orders/{number}/manner"), manner);
-        let answer = client.once(&format!("http://{}", self.upp), &ask).await.expect("the simulator answers");
+        let ask = Request::put(format!("/simulator/upp/orders/{number}/manner"), manner);
+        let answer = client.send_once(&format!("http://{}", self.upp), &ask).await.expect("the simulator answers");
         assert_eq!(answer.status, 200, "{} {}: {}", ask.method, ask.path, answer.body);
     }
 
@@ -199,7 +200,7 @@ impl Outside {
     /// # Panics
     /// When the simulator does not answer.
     pub async fn behaves_to(&self, client: &Client, purse: &Purse, manner: Value) {
-        self.asked(client, purse, Ask::put(format!("{}/manner", purse.path()), manner)).await;
+        self.asked(client, purse, Request::put(format!("{}/manner", purse.path()), manner)).await;
     }
 
     /// How many of the next requests about one purse are still to come.
@@ -207,7 +208,7 @@ impl Outside {
     /// # Panics
     /// When the simulator does not answer.
     pub async fn still_to_come(&self, client: &Client, purse: &Purse) -> usize {
-        let manner = self.asked(client, purse, Ask::get(format!("{}/manner", purse.path()))).await;
+        let manner = self.asked(client, purse, Request::get(format!("{}/manner", purse.path()))).await;
         manner["next"].as_array().map_or(0, Vec::len)
     }
 
@@ -216,7 +217,7 @@ impl Outside {
     /// # Panics
     /// When the simulator does not answer.
     pub async fn contents(&self, client: &Client, purse: &Purse) -> Contents {
-        let body = self.asked(client, purse, Ask::get(purse.path())).await;
+        let body = self.asked(client, purse, Request::get(purse.path())).await;
         let fen = |name: &str| body[name].as_i64().unwrap_or_else(|| panic!("no {name:?} in {body}"));
         match purse {
             Purse::Line(_) => Contents { free: fen("credit_fen"), held: fen("reserved_fen") },
@@ -244,19 +245,19 @@ impl Outside {
     }
 
     async fn count(&self, client: &Client, address: SocketAddr, of: &str, name: &str) -> u64 {
-        let answer = client.once(&format!("http://{address}"), &Ask::get(format!("/simulator/{of}"))).await;
+        let answer = client.send_once(&format!("http://{address}"), &Request::get(format!("/simulator/{of}"))).await;
         let body = answer.expect("the simulator answers").body;
         body[name].as_u64().unwrap_or_else(|| panic!("no count in {body}"))
     }
 
-    async fn asked(&self, client: &Client, purse: &Purse, ask: Ask) -> Value {
+    async fn asked(&self, client: &Client, purse: &Purse, ask: Request) -> Value {
         let address = match purse {
             Purse::Line(_) => self.ismp,
             Purse::Card(_) => self.bank_testers,
             Purse::Upp(_) => self.upp,
             Purse::Recharge(_) => self.recharge,
         };
-        let answer = client.once(&format!("http://{address}"), &ask).await.expect("the simulator answers");
+        let answer = client.send_once(&format!("http://{address}"), &ask).await.expect("the simulator answers");
         assert_eq!(answer.status, 200, "{} {}: {}", ask.method, ask.path, answer.body);
         answer.body
     }

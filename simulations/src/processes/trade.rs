@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
+use mpss_api_types::{Client, Request, Response, expect_fen, yuan};
 use serde_json::{Value, json};
 
-use super::client::{Answer, Ask, Client, fen, yuan};
 use super::country::{Country, NATIONAL};
 
 /// Every subscriber's payment password, unless a test sets another.
@@ -113,7 +113,7 @@ pub struct Sent {
 #[derive(Debug, Clone)]
 pub struct Errand {
     /// The request.
-    pub ask: Ask,
+    pub ask: Request,
     /// Determines how its response is recorded.
     pub kind: Kind,
 }
@@ -176,7 +176,7 @@ impl Record {
     }
 
     /// Writes down what an answer acknowledges.
-    pub fn note(&self, province: &str, kind: &Kind, answer: &Answer) {
+    pub fn note(&self, province: &str, kind: &Kind, answer: &Response) {
         if !answer.is_success() {
             return;
         }
@@ -184,24 +184,24 @@ impl Record {
         match kind {
             Kind::TopUp { msisdn } => {
                 let wallet = rows.wallets.get_mut(msisdn).expect("opened before money comes in");
-                wallet.paid_in += answer.fen("amount");
+                wallet.paid_in += answer.expect_fen("amount");
                 wallet.top_ups += 1;
             }
             Kind::Purchase { sp_accepts } => {
                 let bought = Bought {
                     serving: province.into(),
-                    msisdn: answer.text("msisdn"),
+                    msisdn: answer.expect_text("msisdn"),
                     product_id: product_of(&answer.body),
-                    amount: answer.fen("amount"),
-                    payment_id: answer.text("payment_id"),
-                    paid: matches!(answer.text("status").as_str(), "paid" | "delivering" | "delivered"),
+                    amount: answer.expect_fen("amount"),
+                    payment_id: answer.expect_text("payment_id"),
+                    paid: matches!(answer.expect_text("status").as_str(), "paid" | "delivering" | "delivered"),
                     refunds: Vec::new(),
                     reversal_asked: false,
                     sp_accepts: *sp_accepts,
                 };
                 // A repetition of the same purchase answers with the same order; what came of it
                 // since (refunds, say) stays.
-                let known = rows.orders.entry(answer.text("order_id")).or_insert_with(|| bought.clone());
+                let known = rows.orders.entry(answer.expect_text("order_id")).or_insert_with(|| bought.clone());
                 known.paid |= bought.paid;
                 if (&known.msisdn, known.amount, &known.payment_id)
                     != (&bought.msisdn, bought.amount, &bought.payment_id)
@@ -221,9 +221,9 @@ impl Record {
                     province: province.into(),
                     payer: payer.clone(),
                     payee: payee.clone(),
-                    amount: answer.fen("amount"),
+                    amount: answer.expect_fen("amount"),
                 };
-                rows.transfers.insert(answer.text("transfer_id"), sent);
+                rows.transfers.insert(answer.expect_text("transfer_id"), sent);
             }
         }
     }
@@ -287,15 +287,15 @@ impl<'a> Trade<'a> {
     ///
     /// # Errors
     /// When it does not within [`PATIENCE`].
-    pub async fn ask(&self, province: &str, ask: &Ask) -> Result<Answer, String> {
-        self.client.ask(&self.country.urls(province), ask, PATIENCE).await
+    pub async fn ask(&self, province: &str, ask: &Request) -> Result<Response, String> {
+        Ok(self.client.send_within(&self.country.urls(province), ask, PATIENCE).await?)
     }
 
     /// Asks a province for something that has to succeed.
     ///
     /// # Panics
     /// When it does not.
-    pub async fn must(&self, province: &str, ask: &Ask) -> Answer {
+    pub async fn must(&self, province: &str, ask: &Request) -> Response {
         let answer = self.ask(province, ask).await.unwrap_or_else(|error| panic!("{error}"));
         assert!(answer.is_success(), "{} {}: {} {}", ask.method, ask.path, answer.status, answer.body);
         answer
@@ -306,7 +306,7 @@ impl<'a> Trade<'a> {
     ///
     /// # Errors
     /// When the outcome is unknown.
-    pub async fn run(&self, province: &str, errand: Errand) -> Result<Answer, String> {
+    pub async fn run(&self, province: &str, errand: Errand) -> Result<Response, String> {
         let answer = self.ask(province, &errand.ask).await;
         match &answer {
             Ok(answer) => self.record.note(province, &errand.kind, answer),
@@ -321,14 +321,13 @@ impl<'a> Trade<'a> {
     /// When the policy is refused.
     pub async fn set_payment_timeout(&self, province: &str, timeout_ms: u64) {
         const TAKEOVER_MS: u64 = 5_000;
-        let mut policy = self.must(province, &Ask::get("/v1/policy".into())).await.body;
+        let mut policy = self.must(province, &Request::get("/v1/policy")).await.body;
         let version = policy["version"].as_u64().expect("a version") + 1;
         policy["version"] = version.into();
         policy["payment_takeover_ms"] = TAKEOVER_MS.min(timeout_ms / 3).into();
         policy["payment_bound_ms"] = timeout_ms.into();
         policy.as_object_mut().expect("an object").remove("log_index");
-        let key = Some(format!("policy-{province}-{version}"));
-        self.must(province, &Ask { key, ..Ask::put("/v1/policy".into(), policy) }).await;
+        self.must(province, &Request::put("/v1/policy", policy).with_key(format!("policy-{province}-{version}"))).await;
     }
 
     /// Admits an SP whose notices go to the simulator.
@@ -337,7 +336,10 @@ impl<'a> Trade<'a> {
     /// When it is refused.
     pub async fn admit_sp(&self, province: &str, name: &str) -> String {
         let body = json!({ "name": name, "notice_url": self.country.sp_url(name) });
-        let sp = self.must(province, &Ask::post("/v1/sps", format!("sp-{province}-{name}"), body)).await.text("sp_id");
+        let sp = self
+            .must(province, &Request::post("/v1/sps", body).with_key(format!("sp-{province}-{name}")))
+            .await
+            .expect_text("sp_id");
         self.record.rows().sps.entry(province.into()).or_default().push(sp.clone());
         sp
     }
@@ -352,11 +354,17 @@ impl<'a> Trade<'a> {
             "sp_id": goods.sp_id, "title": goods.title, "application": "card_sale", "scope": goods.scope,
             "price": yuan(goods.price), "delivery_deadline_ms": goods.delivery_deadline_ms,
         });
-        let product = self.must(province, &Ask::post("/v1/products", &key[..key.len().min(60)], body)).await;
-        let product = product.text("product_id");
+        let product =
+            self.must(province, &Request::post("/v1/products", body).with_key(&key[..key.len().min(60)])).await;
+        let product = product.expect_text("product_id");
         let review = json!({ "decision": "approve" });
-        self.must(province, &Ask::post(format!("/v1/products/{product}/review"), format!("r-{product}"), review)).await;
-        let publish = Ask::post(format!("/v1/products/{product}/publish"), format!("p-{product}"), json!({}));
+        self.must(
+            province,
+            &Request::post(format!("/v1/products/{product}/review"), review).with_key(format!("r-{product}")),
+        )
+        .await;
+        let publish =
+            Request::post(format!("/v1/products/{product}/publish"), json!({})).with_key(format!("p-{product}"));
         self.must(province, &publish).await;
         product
     }
@@ -371,10 +379,11 @@ impl<'a> Trade<'a> {
             body["per_payment_limit"] = yuan(per_payment).into();
             body["daily_limit"] = yuan(daily).into();
         }
-        let account = self.must(province, &Ask::post("/v1/accounts", format!("open-{msisdn}"), body)).await;
+        let account =
+            self.must(province, &Request::post("/v1/accounts", body).with_key(format!("open-{msisdn}"))).await;
         let wallet = Wallet {
-            account_id: account.text("account_id"),
-            province: account.text("home_province"),
+            account_id: account.expect_text("account_id"),
+            province: account.expect_text("home_province"),
             paid_in: 0,
             top_ups: 0,
             by_card: 0,
@@ -391,7 +400,7 @@ impl<'a> Trade<'a> {
         let account = self.open(province, msisdn, None).await;
         if fen > 0 {
             let answer = self.top_up(province, msisdn, &format!("first-{msisdn}"), fen).await;
-            assert!(answer.as_ref().is_ok_and(Answer::is_success), "{answer:?}");
+            assert!(answer.as_ref().is_ok_and(Response::is_success), "{answer:?}");
         }
         account
     }
@@ -403,10 +412,10 @@ impl<'a> Trade<'a> {
     ///
     /// # Panics
     /// When the subscriber has no account in the record.
-    pub async fn top_up(&self, province: &str, msisdn: &str, key: &str, fen: i64) -> Result<Answer, String> {
+    pub async fn top_up(&self, province: &str, msisdn: &str, key: &str, fen: i64) -> Result<Response, String> {
         let account = self.record.rows().wallets[msisdn].account_id.clone();
         let body = json!({ "method": "cash", "amount": yuan(fen) });
-        let ask = Ask::post(format!("/v1/accounts/{account}/top-ups"), key, body);
+        let ask = Request::post(format!("/v1/accounts/{account}/top-ups"), body).with_key(key);
         self.run(province, Errand { ask, kind: Kind::TopUp { msisdn: msisdn.into() } }).await
     }
 
@@ -414,7 +423,7 @@ impl<'a> Trade<'a> {
     ///
     /// # Errors
     /// When the outcome is unknown.
-    pub async fn buy(&self, serving: &str, key: &str, msisdn: &str, product: &str) -> Result<Answer, String> {
+    pub async fn buy(&self, serving: &str, key: &str, msisdn: &str, product: &str) -> Result<Response, String> {
         let errand = Errand { ask: purchase(key, msisdn, product, None), kind: Kind::Purchase { sp_accepts: true } };
         self.run(serving, errand).await
     }
@@ -423,9 +432,9 @@ impl<'a> Trade<'a> {
     ///
     /// # Errors
     /// When the outcome is unknown.
-    pub async fn refund(&self, serving: &str, key: &str, order_id: &str, amount: i64) -> Result<Answer, String> {
+    pub async fn refund(&self, serving: &str, key: &str, order_id: &str, amount: i64) -> Result<Response, String> {
         let body = json!({ "amount": yuan(amount), "reason": "buyer asked" });
-        let ask = Ask::post(format!("/v1/orders/{order_id}/refunds"), key, body);
+        let ask = Request::post(format!("/v1/orders/{order_id}/refunds"), body).with_key(key);
         self.run(serving, Errand { ask, kind: Kind::Refund { order_id: order_id.into(), amount } }).await
     }
 
@@ -433,8 +442,9 @@ impl<'a> Trade<'a> {
     ///
     /// # Errors
     /// When the outcome is unknown.
-    pub async fn reverse(&self, serving: &str, key: &str, order_id: &str) -> Result<Answer, String> {
-        let ask = Ask::post(format!("/v1/orders/{order_id}/reversal"), key, json!({ "reason": "buyer asked" }));
+    pub async fn reverse(&self, serving: &str, key: &str, order_id: &str) -> Result<Response, String> {
+        let ask =
+            Request::post(format!("/v1/orders/{order_id}/reversal"), json!({ "reason": "buyer asked" })).with_key(key);
         self.run(serving, Errand { ask, kind: Kind::Reversal { order_id: order_id.into() } }).await
     }
 
@@ -448,12 +458,12 @@ impl<'a> Trade<'a> {
         key: &str,
         (payer, payee): (&str, &str),
         amount: i64,
-    ) -> Result<Answer, String> {
+    ) -> Result<Response, String> {
         let body = json!({
             "payer_msisdn": payer, "payee_msisdn": payee, "amount": yuan(amount), "payment_password": PASSWORD,
         });
         let kind = Kind::Transfer { payer: payer.into(), payee: payee.into() };
-        self.run(province, Errand { ask: Ask::post("/v1/transfers", key, body), kind }).await
+        self.run(province, Errand { ask: Request::post("/v1/transfers", body).with_key(key), kind }).await
     }
 
     /// Current balance of an account, in fen.
@@ -461,22 +471,22 @@ impl<'a> Trade<'a> {
     /// # Panics
     /// When it can not be read.
     pub async fn balance(&self, province: &str, account: &str) -> i64 {
-        fen(&self.must(province, &Ask::get(format!("/v1/accounts/{account}"))).await.text("balance"))
+        expect_fen(&self.must(province, &Request::get(format!("/v1/accounts/{account}"))).await.expect_text("balance"))
     }
 
     /// An order as it is now; waits a moment for it to become final.
     ///
     /// # Errors
     /// When its province does not answer.
-    pub async fn order(&self, serving: &str, order: &str, wait_s: u32) -> Result<Answer, String> {
-        let ask = Ask::get(format!("/v1/orders/{order}")).header("prefer", format!("wait={wait_s}"));
+    pub async fn order(&self, serving: &str, order: &str, wait_s: u32) -> Result<Response, String> {
+        let ask = Request::get(format!("/v1/orders/{order}")).wait(wait_s);
         self.ask(serving, &ask).await
     }
 }
 
 /// An order of one piece, paid from the stored-value account.
 #[must_use]
-pub fn purchase(key: &str, msisdn: &str, product: &str, location: Option<&str>) -> Ask {
+pub fn purchase(key: &str, msisdn: &str, product: &str, location: Option<&str>) -> Request {
     let mut body = json!({
         "msisdn": msisdn, "product_id": product, "quantity": 1, "account_kind": "virtual",
         "payment_password": PASSWORD, "channel": "web",
@@ -484,7 +494,7 @@ pub fn purchase(key: &str, msisdn: &str, product: &str, location: Option<&str>) 
     if let Some(location) = location {
         body["location"] = location.into();
     }
-    Ask::post("/v1/orders", key, body)
+    Request::post("/v1/orders", body).with_key(key)
 }
 
 /// The province an order or product id names.

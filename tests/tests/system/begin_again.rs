@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Output;
 
-use mpss_tests::client::Ask;
+use mpss_api_types::Request;
 use mpss_tests::fixture::{TIMEOUT, TestDir, plan, with_country};
 use mpss_tests::patience::until;
 use mpss_tests::process::Process;
@@ -177,7 +177,7 @@ async fn restore_to_an_earlier_entry(trade: Trade<'_>) {
     let clearing = || run(binary::mpss(), &["clearing", "--url", &node.url(), "--other", &national, "--other", &other]);
 
     let kept = buy_both_ways("kept").await;
-    let entry = trade.must("44", &Ask::get("/v1/trial-balance".into())).await.body["log_index"].to_string();
+    let entry = trade.must("44", &Request::get("/v1/trial-balance")).await.body["log_index"].to_string();
     let lost = buy_both_ways("lost").await;
     let agreed = until("the clearing items agree", TIMEOUT, async || tried(&clearing())).await;
     assert!(agreed.contains("44 and 51: nets to zero; items compared: 4"), "{agreed}");

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use mpss_tests::client::Ask;
+use mpss_api_types::Request;
 use mpss_tests::country::{NATIONAL, Node};
 use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::trade::{Goods, Trade};
@@ -145,7 +145,7 @@ async fn send_to_the_end(node: &Node, key: &str, file: &File) -> (Told, usize) {
 async fn count_of(trade: Trade<'_>, sp: &str) -> usize {
     let (mut count, mut cursor) = (0, String::new());
     loop {
-        let page = trade.must("44", &Ask::get(format!("/v1/products?sp_id={sp}&limit=500{cursor}"))).await.body;
+        let page = trade.must("44", &Request::get(format!("/v1/products?sp_id={sp}&limit=500{cursor}"))).await.body;
         count += page["products"].as_array().expect("products").len();
         match page["next_cursor"].as_str() {
             Some(next) => cursor = format!("&cursor={next}"),
@@ -157,7 +157,7 @@ async fn count_of(trade: Trade<'_>, sp: &str) -> usize {
 /// An SP, and one that is suspended.
 async fn sps(trade: Trade<'_>, name: &str) -> (String, String) {
     let (sp, idle) = (trade.admit_sp("44", name).await, trade.admit_sp("44", &format!("idle-{name}")).await);
-    let suspend = Ask::post(format!("/v1/sps/{idle}/suspend"), format!("suspend-{name}"), json!({}));
+    let suspend = Request::post(format!("/v1/sps/{idle}/suspend"), json!({})).with_key(format!("suspend-{name}"));
     trade.must("44", &suspend).await;
     (sp, idle)
 }
@@ -264,8 +264,8 @@ fn national_goods_are_shown_while_the_national_platform_is_down() {
         let flight = trade.publish(NATIONAL, &Goods::new(&sp, "flight", "national", 100)).await;
         let train = trade.publish(NATIONAL, &Goods::new(&sp, "train", "national", 100)).await;
         let shown = async |node: &Node| -> Result<Vec<String>, String> {
-            let ask = Ask::get("/v1/catalogue?msisdn=18900000001".into());
-            let answer = trade.client.once(&node.url(), &ask).await?;
+            let ask = Request::get("/v1/catalogue?msisdn=18900000001");
+            let answer = trade.client.send_once(&node.url(), &ask).await?;
             let products = answer.body["products"].as_array().ok_or_else(|| answer.body.to_string())?;
             let national = products.iter().filter(|product| product["province"] == NATIONAL);
             Ok(national.map(|product| product["product_id"].as_str().expect("an id").to_owned()).collect())
@@ -283,8 +283,8 @@ fn national_goods_are_shown_while_the_national_platform_is_down() {
         let national = trade.country.nodes_of(NATIONAL).remove(0);
         patience::until("the province has copies", TIMEOUT, async || {
             // It counts changes from when every replica can keep copies, which may be after the goods were published.
-            let newest = trade.ask(NATIONAL, &Ask::get("/v1/national-goods".into())).await?.body["newest"].clone();
-            let body = trade.ask("44", &Ask::get("/v1/catalogue?msisdn=18900000001".into())).await?.body;
+            let newest = trade.ask(NATIONAL, &Request::get("/v1/national-goods")).await?.body["newest"].clone();
+            let body = trade.ask("44", &Request::get("/v1/catalogue?msisdn=18900000001")).await?.body;
             let all = newest.as_u64() > Some(0) && body["national_upto"] == newest;
             if all { Ok(()) } else { Err(format!("of {newest}: {body}")) }
         })
@@ -301,9 +301,11 @@ fn national_goods_are_shown_while_the_national_platform_is_down() {
         until("both are shown after a restart", vec![flight.clone(), train.clone()]).await;
         national.process.start();
         trade.country.ready(&national).await;
-        trade.must(NATIONAL, &Ask::post(format!("/v1/products/{train}/withdraw"), "train", json!({}))).await;
+        trade
+            .must(NATIONAL, &Request::post(format!("/v1/products/{train}/withdraw"), json!({})).with_key("train"))
+            .await;
         until("the train is gone", vec![flight.clone()]).await;
-        trade.must(NATIONAL, &Ask::post(format!("/v1/sps/{sp}/suspend"), "airline", json!({}))).await;
+        trade.must(NATIONAL, &Request::post(format!("/v1/sps/{sp}/suspend"), json!({})).with_key("airline")).await;
         until("nothing of a suspended SP is shown", Vec::new()).await;
     });
 }

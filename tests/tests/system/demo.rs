@@ -6,7 +6,8 @@ use std::process::{Command, Output, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use mpss_tests::client::{Answer, Ask, Client};
+use mpss_api::development;
+use mpss_api_types::{Client, Request, Response};
 use mpss_tests::fixture::{TIMEOUT, TestDir};
 use mpss_tests::patience::until;
 use mpss_tests::process::Process;
@@ -227,7 +228,13 @@ impl Driven {
         process.start();
         let read = async || std::fs::read(&file).map_err(|_| process.log());
         let ready = serde_json::from_slice(&until("it is ready", Duration::from_mins(3), read).await).expect("JSON");
-        Self { _process: process, _folder: folder, ready, client: Client::new(), keys: AtomicU32::new(0) }
+        Self {
+            _process: process,
+            _folder: folder,
+            ready,
+            client: development::client("test").recording(),
+            keys: AtomicU32::new(0),
+        }
     }
 
     fn simulator(&self, name: &str) -> &str {
@@ -238,16 +245,16 @@ impl Driven {
         serde_json::from_value(self.ready["provinces"]["44"].clone()).expect("addresses")
     }
 
-    async fn done(&self, doors: &[String], path: &str, body: Value) -> Answer {
-        let ask = Ask::post(path, format!("key-{}", self.keys.fetch_add(1, Ordering::Relaxed)), body);
-        let answer = self.client.ask(doors, &ask, TIMEOUT).await.expect("an answer");
+    async fn done(&self, doors: &[String], path: &str, body: Value) -> Response {
+        let ask = Request::post(path, body).with_key(format!("key-{}", self.keys.fetch_add(1, Ordering::Relaxed)));
+        let answer = self.client.send_within(doors, &ask, TIMEOUT).await.expect("an answer");
         assert!(answer.is_success(), "{path}: {}", answer.body);
         answer
     }
 
-    async fn set_clock(&self, body: Value) -> Answer {
-        let client = Client::with_deadline(TIMEOUT);
-        client.once(self.simulator("clock"), &Ask::put("/simulator/clock".to_owned(), body)).await.expect("an answer")
+    async fn set_clock(&self, body: Value) -> Response {
+        let client = development::client("test").recording().with_attempt_timeout(TIMEOUT);
+        client.send_once(self.simulator("clock"), &Request::put("/simulator/clock", body)).await.expect("an answer")
     }
 
     /// Kind and amount of each line of a party's file, the total too.
@@ -268,16 +275,16 @@ async fn a_tester_moves_the_day_stops_a_node_and_reads_the_books_of_the_sp() {
         "msisdn": sandbox.ready["subscribers"]["yes"][0], "product_id": sandbox.ready["product_id"], "quantity": 4,
         "account_kind": "virtual", "payment_password": sandbox.ready["payment_password"], "channel": "app",
     });
-    let order = sandbox.done(&doors, "/v1/orders", purchase).await.text("order_id");
+    let order = sandbox.done(&doors, "/v1/orders", purchase).await.expect_text("order_id");
     assert!(order.starts_with("O2026112304"), "{order}");
     let delivered = async || {
-        let shown = sandbox.client.once(&doors[0], &Ask::get(format!("/v1/orders/{order}"))).await?;
+        let shown = sandbox.client.send_once(&doors[0], &Request::get(format!("/v1/orders/{order}"))).await?;
         if shown.body["status"] == "delivered" { Ok(()) } else { Err(shown.body.to_string()) }
     };
     until("a notice that is signed by the real clock is taken", TIMEOUT, delivered).await;
 
     sandbox.done(&clock, "/simulator/nodes/44-1/stop", json!({})).await;
-    assert!(sandbox.client.once(&doors[0], &Ask::get("/healthz".to_owned())).await.is_err());
+    assert!(sandbox.client.send_once(&doors[0], &Request::get("/healthz")).await.is_err());
     assert_eq!(sandbox.set_clock(json!({ "at": "2026-11-24T00:10:00+08:00" })).await.status, 200);
     assert_eq!(sandbox.set_clock(json!({ "at": "2026-11-23T13:00:00+08:00" })).await.code(), "clock_only_forward");
     assert_eq!(sandbox.set_clock(json!({ "at": "2026-11-25T00:00:00Z", "province": "51" })).await.status, 400);

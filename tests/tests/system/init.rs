@@ -4,8 +4,10 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Command, Output};
 
-use mpss_api::development::send_over_http;
-use mpss_routing::PeerCall;
+use mpss_api::development::BuiltInUsers;
+use mpss_api_types::Request;
+use mpss_routing::http::{NodeLink, sockets};
+use mpss_tests::fixture::TIMEOUT;
 use mpss_tests::{binary, ports};
 
 /// Three nodes with four ports each, ten apart.
@@ -39,10 +41,8 @@ pub(crate) fn init_province(directory: &Path) -> SocketAddr {
 
 /// Sends a GET request as a built-in user, bypassing any proxy, and returns the status and the body.
 pub(crate) async fn get(url: &str) -> Result<(u16, String), String> {
-    let client = reqwest::Client::builder().no_proxy().build().expect("an HTTP client");
     let (origin, path) = url.split_at(url.match_indices('/').nth(2).expect("a URL with a path").0);
-    let call =
-        PeerCall { method: "GET".to_owned(), path: path.to_owned(), headers: Vec::new(), body: Vec::new().into() };
-    let reply = send_over_http(&client, origin, call).await.map_err(|error| error.to_string())?;
+    let reply = BuiltInUsers(sockets()).ask(origin, &Request::get(path).message(0), TIMEOUT).await;
+    let reply = reply.map_err(|error| format!("{url}: {error:?}"))?;
     Ok((reply.status, String::from_utf8_lossy(&reply.body).into_owned()))
 }

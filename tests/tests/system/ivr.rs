@@ -5,7 +5,7 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use mpss_tests::client::{Answer, Ask, yuan};
+use mpss_api_types::{Request, Response, yuan};
 use mpss_tests::country::CountryPlan;
 use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::seeded::Seeded;
@@ -47,20 +47,18 @@ impl<'a> Caller<'a> {
     }
 
     /// The present step, once more or for the first time.
-    async fn brings(&self, digits: Option<&str>) -> Answer {
+    async fn brings(&self, digits: Option<&str>) -> Response {
         let path = format!("/v1/ivr/calls/{}/steps", self.call);
         let body = json!({
             "caller": self.from, "called": "10001", "started_at": self.started_at, "step": self.step,
             "state": self.state, "digits": digits,
         });
-        let bytes = serde_json::to_vec(&body).expect("JSON");
-        let signature = mpss_secrets::shared_key_signature::signed(&GATEWAY_KEY, now_ms(), "POST", &path, &bytes);
         let key = format!("{}-{}", self.call, self.step);
-        self.trade.must("44", &Ask::post(path, key, body).header("mpss-signature", signature)).await
+        self.trade.must("44", &Request::post(path, body).with_key(key).signed(&GATEWAY_KEY)).await
     }
 
     /// The step whose answer was `answer` is over; says what was said.
-    fn goes_on(&mut self, answer: &Answer) -> Vec<String> {
+    fn goes_on(&mut self, answer: &Response) -> Vec<String> {
         self.step += 1;
         self.state = answer.body["state"].as_str().map(str::to_owned);
         let parts = answer.body["prompts"].as_array().cloned().unwrap_or_default();
@@ -148,10 +146,15 @@ fn a_call_goes_on_when_the_leader_dies_between_two_steps() {
             "msisdn": caller, "product_id": product, "quantity": 1, "account_kind": "virtual", "confirm_by_sms": true,
             "channel": "ivr",
         });
-        let ask = Ask::post("/v1/orders", "order", body);
+        let ask = Request::post("/v1/orders", body).with_key("order");
         let taken = trade.run("44", Errand { ask, kind: Kind::Purchase { sp_accepts: true } }).await.expect("answered");
-        assert_eq!((taken.status, taken.text("status").as_str()), (201, "awaiting_confirmation"), "{}", taken.body);
-        let order = taken.text("order_id");
+        assert_eq!(
+            (taken.status, taken.expect_text("status").as_str()),
+            (201, "awaiting_confirmation"),
+            "{}",
+            taken.body
+        );
+        let order = taken.expect_text("order_id");
         let code = code_sent_to(trade, &caller).await;
         let (says, _) = call.plays(&[Some("4"), Some("1")]).await;
         assert_eq!(says, ["enter_code"]);

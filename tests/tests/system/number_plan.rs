@@ -4,9 +4,7 @@
 use std::collections::BTreeMap;
 
 use futures::StreamExt;
-use mpss_api::development::send_over_http;
-use mpss_routing::PeerCall;
-use mpss_tests::client::{Answer, Ask};
+use mpss_api_types::{Request, Response};
 use mpss_tests::fixture::{plan, with_country};
 use mpss_tests::number_table::{self, Row};
 use mpss_tests::seeded::Seeded;
@@ -15,13 +13,17 @@ use serde_json::json;
 
 const ASKED_AT_ONCE: usize = 16;
 
-async fn look_up(trade: Trade<'_>, msisdn: &str) -> Answer {
-    let ask = Ask::get(format!("/v1/number-plan/{msisdn}"));
+async fn look_up(trade: Trade<'_>, msisdn: &str) -> Response {
+    let ask = Request::get(format!("/v1/number-plan/{msisdn}"));
     trade.ask("44", &ask).await.expect("answered")
 }
 
 /// Looks many numbers up at once; each with what is wrong about its answer.
-async fn all(trade: Trade<'_>, numbers: Vec<String>, differs: impl Fn(&str, &Answer) -> Option<String>) -> Vec<String> {
+async fn all(
+    trade: Trade<'_>,
+    numbers: Vec<String>,
+    differs: impl Fn(&str, &Response) -> Option<String>,
+) -> Vec<String> {
     let asked = numbers.into_iter().map(|number| async move {
         let answer = look_up(trade, &number).await;
         (number, answer)
@@ -36,7 +38,7 @@ async fn all(trade: Trade<'_>, numbers: Vec<String>, differs: impl Fn(&str, &Ans
     wrong
 }
 
-fn is_row(number: &str, row: &Row, answer: &Answer) -> Option<String> {
+fn is_row(number: &str, row: &Row, answer: &Response) -> Option<String> {
     let right = answer.status == 200
         && answer.body["msisdn"] == number
         && answer.body["home_province"] == row.province
@@ -45,21 +47,10 @@ fn is_row(number: &str, row: &Row, answer: &Answer) -> Option<String> {
 }
 
 /// A plan of these lines, under a number no earlier plan had.
-async fn install(trade: Trade<'_>, key: &str, epoch: u64, lines: &[String]) -> Answer {
+async fn install(trade: Trade<'_>, key: &str, epoch: u64, lines: &[String]) -> Response {
     let text = format!("first_prefix,last_prefix,province,operator\n{}\n", lines.join("\n"));
-    let url = &trade.country.urls("44")[0];
-    let client = reqwest::Client::builder().no_proxy().build().expect("an HTTP client");
-    let headers = [("idempotency-key", key), ("content-type", "text/csv")];
-    let headers = headers.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec();
-    let call = PeerCall {
-        method: "PUT".to_owned(),
-        path: format!("/v1/number-plan?epoch={epoch}"),
-        headers,
-        body: text.into(),
-    };
-    let reply = send_over_http(&client, url, call).await.expect("answered");
-    let (status, body) = (reply.status, serde_json::from_slice(&reply.body).expect("JSON"));
-    Answer { status, replayed: false, body, content_type: String::new(), retry_after: None, tries: 1 }
+    let request = Request::new("PUT", format!("/v1/number-plan?epoch={epoch}")).body("text/csv", text).with_key(key);
+    trade.ask("44", &request).await.expect("answered")
 }
 
 fn lines() -> Vec<String> {
@@ -110,8 +101,10 @@ async fn numbers_outside(trade: Trade<'_>) {
         (number_table::number_in(foreign, &mut seeded), "foreign_operator"),
     ] {
         let body = json!({ "msisdn": number, "kind": "virtual", "payment_password": "482913" });
-        let answer =
-            trade.ask("44", &Ask::post("/v1/accounts", format!("nobody-{number}"), body)).await.expect("answered");
+        let answer = trade
+            .ask("44", &Request::post("/v1/accounts", body).with_key(format!("nobody-{number}")))
+            .await
+            .expect("answered");
         assert_eq!((answer.status, answer.code()), (422, code), "{}", answer.body);
     }
 }
@@ -141,7 +134,7 @@ async fn broken_plans(trade: Trade<'_>) {
         let changed = lines.iter().zip(&good).position(|(spoilt, good)| spoilt != good).expect("spoilt") + 2;
         let answer = install(trade, &format!("broken-{}", what.replace(' ', "-")), epoch + 1, &lines).await;
         assert_eq!((answer.status, answer.code()), (400, "invalid_number_plan"), "{what}: {}", answer.body);
-        let told = answer.text("detail");
+        let told = answer.expect_text("detail");
         let named = told.contains(&format!("line {line}")) || told.contains(&format!("line {changed}"));
         assert!(named, "{what}: line {line} or {changed} is not in {told:?}");
     }
@@ -189,7 +182,7 @@ async fn carried_number(trade: Trade<'_>) {
 
     let port = async |key: &str, operator: &str| {
         let body = json!({ "msisdn": number, "operator": operator });
-        trade.must("44", &Ask::post("/v1/number-plan/portability", format!("port-{key}"), body)).await
+        trade.must("44", &Request::post("/v1/number-plan/portability", body).with_key(format!("port-{key}"))).await
     };
     port("away", "china-unicom").await;
     let now = look_up(trade, &number).await.body;
@@ -207,7 +200,7 @@ async fn carried_number(trade: Trade<'_>) {
         number_table::rows().iter().find(|row| row.province == "44" && row.operator == "china-mobile").expect("some");
     let came = number_table::number_in(foreign, &mut seeded);
     let body = json!({ "msisdn": came, "operator": "china-telecom" });
-    trade.must("44", &Ask::post("/v1/number-plan/portability", "port-came", body)).await;
+    trade.must("44", &Request::post("/v1/number-plan/portability", body).with_key("port-came")).await;
     let now = look_up(trade, &came).await.body;
     assert_eq!((&now["home_province"], &now["operator"]), (&json!("44"), &json!("china-telecom")));
     trade.open_with("44", &came, 10_000).await;

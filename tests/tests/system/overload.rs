@@ -1,6 +1,6 @@
 //! Overload: more than a node can do is answered early with "not now", and nothing of it is half done.
 
-use mpss_tests::client::{Ask, Client};
+use mpss_api_types::{Client, Request};
 use mpss_tests::fixture::{plan, with_country};
 use mpss_tests::seeded::Seeded;
 use mpss_tests::trade::{Errand, Goods, Kind, purchase};
@@ -25,7 +25,7 @@ fn too_much_is_refused_early_and_nothing_is_half_done() {
             trade.open_with("44", buyer, 100_000).await;
         }
         let urls = trade.country.urls("44");
-        let clients: Vec<Client> = (0..CALLERS).map(|_| trade.client.another()).collect();
+        let clients: Vec<Client> = (0..CALLERS).map(|_| trade.client.clone()).collect();
         let (mut done, mut busy, mut unknown) = (0, 0, 0);
         for burst in 0.. {
             if done >= RESPONSES_MIN && busy >= RESPONSES_MIN {
@@ -34,7 +34,7 @@ fn too_much_is_refused_early_and_nothing_is_half_done() {
             assert!(burst < BURSTS_MAX, "{done} done, {busy} busy");
             let requests = buyers.iter().zip(&clients).zip(urls.iter().cycle()).map(async |((buyer, client), url)| {
                 let ask = purchase(&format!("storm-{buyer}-{burst}"), buyer, &product, None);
-                let answer = client.once(url, &ask).await.expect("a response");
+                let answer = client.send_once(url, &ask).await.expect("a response");
                 (Errand { ask, kind: Kind::Purchase { sp_accepts: true } }, answer)
             });
             for (errand, answer) in futures::future::join_all(requests).await {
@@ -45,7 +45,7 @@ fn too_much_is_refused_early_and_nothing_is_half_done() {
                     }
                     429 | 503 => {
                         busy += 1;
-                        assert!(answer.retry_after.is_some(), "it does not say when: {}", answer.body);
+                        assert!(answer.header("retry-after").is_some(), "it does not say when: {}", answer.body);
                         assert_eq!(answer.body["retryable"], true, "{}", answer.body);
                     }
                     // The leader changed. The reconciliation repeats the request to learn its outcome.
@@ -82,21 +82,21 @@ fn one_subscriber_can_not_take_everybody_elses_turn() {
         let account = |who: &str| trade.record.rows().wallets[who].account_id.clone();
         let ask = |key: String, who: &str| {
             let body = serde_json::json!({ "payment_password": "000000", "daily_limit": "1.00" });
-            Ask::patch(format!("/v1/accounts/{}", account(who)), key, body)
+            Request::new("PATCH", format!("/v1/accounts/{}", account(who))).json(body).with_key(key)
         };
         for burst in 0.. {
             assert!(burst < BURSTS_MAX, "no request was rate limited");
             let requests = (0..CALLERS).map(async |turn| {
-                trade.client.once(&url, &ask(format!("greedy-{burst}-{turn}"), greedy)).await.expect("answered")
+                trade.client.send_once(&url, &ask(format!("greedy-{burst}-{turn}"), greedy)).await.expect("answered")
             });
             let answers = futures::future::join_all(requests).await;
             if let Some(limited) = answers.iter().find(|answer| answer.status == 429) {
                 assert_eq!(limited.code(), "too_many_requests");
-                assert!(limited.retry_after.is_some());
+                assert!(limited.header("retry-after").is_some());
                 break;
             }
         }
-        let answer = trade.client.once(&url, &ask("modest".into(), modest)).await.expect("answered");
+        let answer = trade.client.send_once(&url, &ask("modest".into(), modest)).await.expect("answered");
         assert_eq!(answer.code(), "wrong_password", "{}", answer.body);
     });
 }

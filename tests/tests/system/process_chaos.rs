@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use mpss_tests::client::Client;
+use mpss_api_types::Client;
 use mpss_tests::country::NATIONAL;
 use mpss_tests::fixture::{LOST_PAYMENT_TIMEOUT_MS, TIMEOUT, plan, with_country};
 use mpss_tests::seeded::Seeded;
@@ -116,7 +116,7 @@ async fn work(
                 let sent = trade.country.urls(home).into_iter().map(|url| {
                     let (ask, home) = (ask.clone(), home.to_owned());
                     async move {
-                        let answer = trade.client.ask(&[url], &ask, Duration::from_secs(5)).await;
+                        let answer = trade.client.send_within(&[url], &ask, Duration::from_secs(5)).await;
                         let errand = Errand { ask, kind: Kind::Purchase { sp_accepts: true } };
                         match answer {
                             Ok(answer) => trade.record.note(&home, &errand.kind, &answer),
@@ -191,7 +191,7 @@ async fn kill_under_load(trade: Trade<'_>, provinces: &'static [&'static str], k
     }
 
     let (stop, done) = (AtomicBool::new(false), AtomicU64::new(0));
-    let clients: Vec<Client> = (0..WORKERS).map(|_| country.client().another()).collect();
+    let clients: Vec<Client> = (0..WORKERS).map(|_| country.client().clone()).collect();
     let working = clients.iter().enumerate().map(|(number, client)| {
         work(trade.with(client), &market, seeded.fork(&format!("worker {number}")), number, &stop, &done)
     });

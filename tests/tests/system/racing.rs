@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mpss_tests::client::{Answer, Ask, Client, yuan};
+use mpss_api_types::{Client, Request, Response, yuan};
 use mpss_tests::country::CountryPlan;
 use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::seeded::Seeded;
@@ -20,10 +20,10 @@ fn two_provinces() -> CountryPlan {
 
 /// Sends every request once, over [`CONNECTIONS`] connections that go to all nodes of the province,
 /// and gives back every answer in the order of the requests.
-async fn race(trade: Trade<'_>, province: &str, asks: Vec<Ask>) -> Vec<Answer> {
+async fn race(trade: Trade<'_>, province: &str, asks: Vec<Request>) -> Vec<Response> {
     let urls = trade.country.urls(province);
     let lanes = CONNECTIONS.min(asks.len());
-    let clients: Vec<Client> = (0..lanes).map(|_| trade.client.another()).collect();
+    let clients: Vec<Client> = (0..lanes).map(|_| trade.client.clone()).collect();
     let racing = clients.iter().enumerate().map(|(lane, client)| {
         let mut urls = urls.clone();
         let nodes = urls.len();
@@ -32,7 +32,7 @@ async fn race(trade: Trade<'_>, province: &str, asks: Vec<Ask>) -> Vec<Answer> {
         async move {
             let mut answers = Vec::new();
             for (place, ask) in mine {
-                let answer = client.ask(&urls, &ask, TIMEOUT).await.expect("answered");
+                let answer = client.send_within(&urls, &ask, TIMEOUT).await.expect("answered");
                 answers.push((place, answer));
             }
             answers
@@ -44,7 +44,7 @@ async fn race(trade: Trade<'_>, province: &str, asks: Vec<Ask>) -> Vec<Answer> {
 }
 
 /// How many were done, and how many were refused by which name.
-fn tally(answers: &[Answer]) -> (usize, BTreeMap<String, usize>) {
+fn tally(answers: &[Response]) -> (usize, BTreeMap<String, usize>) {
     let mut refused = BTreeMap::new();
     for answer in answers.iter().filter(|answer| !answer.is_success()) {
         *refused.entry(answer.code().to_owned()).or_default() += 1;
@@ -80,7 +80,7 @@ async fn refunds(trade: Trade<'_>, scope: &str, home: &str, location: &str) {
         .run("44", Errand { ask, kind: Kind::Purchase { sp_accepts: true } })
         .await
         .expect("answered")
-        .text("order_id");
+        .expect_text("order_id");
     let settled = async |what: &str, settled: &dyn Fn(&serde_json::Value) -> bool| {
         patience::until(what, TIMEOUT, async || {
             let answer = trade.order("44", &order, 5).await?;
@@ -95,7 +95,7 @@ async fn refunds(trade: Trade<'_>, scope: &str, home: &str, location: &str) {
     assert!(amounts.iter().sum::<i64>() > PRICE * 3 / 2);
     let asks = amounts.iter().enumerate().map(|(number, amount)| {
         let body = json!({ "amount": yuan(*amount), "reason": "race" });
-        Ask::post(format!("/v1/orders/{order}/refunds"), format!("refund-{scope}-{number}"), body)
+        Request::post(format!("/v1/orders/{order}/refunds"), body).with_key(format!("refund-{scope}-{number}"))
     });
     let answers = race(trade, "44", asks.collect()).await;
     let mut accepted: i64 = 0;
@@ -148,11 +148,11 @@ async fn purchases(trade: Trade<'_>, name: &str, fen: i64, daily: i64, (fits, co
     for answer in &answers {
         trade.record.note("44", &Kind::Purchase { sp_accepts: true }, answer);
     }
-    let ids: BTreeSet<_> = answers.iter().filter(|a| a.is_success()).map(|a| a.text("order_id")).collect();
+    let ids: BTreeSet<_> = answers.iter().filter(|a| a.is_success()).map(|a| a.expect_text("order_id")).collect();
     assert_eq!(ids.len(), fits, "one order for each purchase");
     let spent = PRICE * i64::try_from(fits).expect("small");
-    let account = trade.must("44", &Ask::get(format!("/v1/accounts/{account}"))).await;
-    assert_eq!((account.fen("balance"), account.fen("used_today")), (fen - spent, spent));
+    let account = trade.must("44", &Request::get(format!("/v1/accounts/{account}"))).await;
+    assert_eq!((account.expect_fen("balance"), account.expect_fen("used_today")), (fen - spent, spent));
     books::check(trade).await;
 }
 
@@ -186,7 +186,7 @@ fn one_request_id_sent_from_everywhere_has_one_effect() {
             assert_eq!(same.len(), TIMES);
             let first: Vec<_> = same.iter().filter(|answer| !answer.replayed).collect();
             assert!(first.len() <= 1, "same-{key}: {} first answers", first.len());
-            let told: BTreeSet<_> = same.iter().map(|answer| (answer.status, answer.text("order_id"))).collect();
+            let told: BTreeSet<_> = same.iter().map(|answer| (answer.status, answer.expect_text("order_id"))).collect();
             assert_eq!(told.len(), 1, "same-{key} was answered in more than one way: {told:?}");
             assert_eq!(same[0].status, 201, "{}", same[0].body);
         }
@@ -196,7 +196,7 @@ fn one_request_id_sent_from_everywhere_has_one_effect() {
         // The same id with other content, at every node: refused, and nothing moves.
         let other = purchase("same-0", &buyer, &product, Some("51"));
         for url in trade.country.urls("44") {
-            let answer = trade.client.ask(&[url], &other, TIMEOUT).await.expect("answered");
+            let answer = trade.client.send_within(&[url], &other, TIMEOUT).await.expect("answered");
             assert_eq!((answer.status, answer.code()), (422, "duplicate_request"), "{}", answer.body);
         }
         assert_eq!(trade.balance("44", &account).await, 100_000 - spent);
@@ -213,9 +213,7 @@ fn guessing_in_parallel_at_many_nodes_is_not_faster() {
         let (product, buyer, account) = shop(trade, "guesses", "local", 100, ("44", 100_000)).await;
         // Five in a day are five: a right password in between does not start the count anew.
         let guess = |key: String, password: &str| {
-            let mut ask = purchase(&key, &buyer, &product, None);
-            ask.body.as_mut().expect("a body")["payment_password"] = password.into();
-            ask
+            purchase(&key, &buyer, &product, None).with_field("payment_password", password)
         };
         for number in 0..EARLY {
             let answer = trade.ask("44", &guess(format!("early-{number}"), "000000")).await.expect("answered");
@@ -231,7 +229,7 @@ fn guessing_in_parallel_at_many_nodes_is_not_faster() {
                 guess(format!("guess-{number}"), &password)
             } else {
                 let body = json!({ "payment_password": password });
-                Ask::post(format!("/v1/accounts/{account}/unfreeze"), format!("guess-{number}"), body)
+                Request::post(format!("/v1/accounts/{account}/unfreeze"), body).with_key(format!("guess-{number}"))
             }
         });
         let answers = race(trade, "44", asks.collect()).await;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use mpss_tests::client::Ask;
+use mpss_api_types::Request;
 use mpss_tests::country::Node;
 use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::rolling::{self, Shop, bought, open_shop};
@@ -105,21 +105,21 @@ fn a_leader_that_stood_still_tells_nothing_old_when_it_goes_on() {
             let frozen = country.leader("44").await;
             let before = trade.balance("44", &account).await;
             frozen.process.freeze();
-            let question = Ask::get(format!("/v1/accounts/{account}"));
+            let question = Request::get(format!("/v1/accounts/{account}"));
             let url = frozen.url();
             let others: Vec<_> = country.urls("44").into_iter().filter(|other| *other != url).collect();
             for turn in 0..5 {
                 let ask = purchase(&format!("frozen-{round}-{turn}"), buyer, &shop.product, None);
-                let answer = country.client().ask(&others, &ask, TIMEOUT).await.expect("answered");
+                let answer = country.client().send_within(&others, &ask, TIMEOUT).await.expect("answered");
                 assert!(answer.is_success(), "{}", answer.body);
                 trade.record.note("44", &Kind::Purchase { sp_accepts: true }, &answer);
             }
             frozen.process.thaw();
             // The very first thing it is asked afterwards. It may say that it does not know now; it
             // must not say what is no longer true.
-            match country.client().once(&url, &question).await {
+            match country.client().send_once(&url, &question).await {
                 Ok(answer) if answer.is_success() => {
-                    assert_eq!(answer.fen("balance"), before - 500, "round {round}: an old balance");
+                    assert_eq!(answer.expect_fen("balance"), before - 500, "round {round}: an old balance");
                 }
                 Ok(answer) => assert!(matches!(answer.status, 503 | 504), "{}", answer.body),
                 Err(_) => {}
@@ -194,10 +194,10 @@ async fn replace(trade: Trade<'_>, gone: &Arc<Node>) {
         "change": "add_learner", "node": number,
         "raft_address": newcomer.raft.to_string(), "http_url": newcomer.url(),
     });
-    trade.must("44", &Ask::post("/v1/cluster/members", format!("learner-{number}"), learner)).await;
+    trade.must("44", &Request::post("/v1/cluster/members", learner).with_key(format!("learner-{number}"))).await;
     let voters: Vec<_> = country.nodes_of("44").iter().map(|node| node.number).collect();
     let change = json!({ "change": "change_voters", "voters": voters });
-    trade.must("44", &Ask::post("/v1/cluster/members", format!("voters-{number}"), change)).await;
+    trade.must("44", &Request::post("/v1/cluster/members", change).with_key(format!("voters-{number}"))).await;
     country.ready(&newcomer).await;
     // It holds everything the others hold and can carry the province with one of them.
     let (_, replicas) = books::replicas_agree(trade, "44").await;

@@ -5,7 +5,7 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use mpss_tests::client::{Answer, Ask, yuan};
+use mpss_api_types::{Request, Response, yuan};
 use mpss_tests::country::CountryPlan;
 use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::seeded::Seeded;
@@ -29,13 +29,13 @@ fn on_the_web(key: &str, visitor: &str, product: &str) -> Errand {
         "msisdn": visitor, "product_id": product, "quantity": 1, "account_kind": "virtual", "confirm_by_sms": true,
         "channel": "web", "location": "44",
     });
-    Errand { ask: Ask::post("/v1/orders", key, body), kind: Kind::Purchase { sp_accepts: true } }
+    Errand { ask: Request::post("/v1/orders", body).with_key(key), kind: Kind::Purchase { sp_accepts: true } }
 }
 
 /// What the visitor's handset sends, brought by the SMS centre of the home province.
-async fn sends(trade: Trade<'_>, key: &str, from: &str, text: &str) -> Answer {
+async fn sends(trade: Trade<'_>, key: &str, from: &str, text: &str) -> Response {
     let body = json!({ "from": from, "text": text });
-    let ask = Ask::post("/v1/sms/words", key, body.clone());
+    let ask = Request::post("/v1/sms/words", body.clone()).with_key(key);
     let bytes = serde_json::to_vec(&body).expect("JSON");
     let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970");
     let at = u64::try_from(now.as_millis()).expect("not that late");
@@ -78,8 +78,13 @@ fn ordered_on_the_web_in_44_confirmed_by_sms_debited_in_51() {
         let account = trade.open_with("51", &visitor, MONEY).await;
 
         let taken = trade.run("44", on_the_web("order", &visitor, &product)).await.expect("answered");
-        assert_eq!((taken.status, taken.text("status").as_str()), (201, "awaiting_confirmation"), "{}", taken.body);
-        let order = taken.text("order_id");
+        assert_eq!(
+            (taken.status, taken.expect_text("status").as_str()),
+            (201, "awaiting_confirmation"),
+            "{}",
+            taken.body
+        );
+        let order = taken.expect_text("order_id");
         let code = code_sent_to(trade, &visitor, None).await;
         assert_eq!(trade.balance("51", &account).await, MONEY, "nothing moves before the visitor's word");
 
@@ -104,14 +109,14 @@ fn ordered_on_the_web_in_44_confirmed_by_sms_debited_in_51() {
             let lines = books["accounts"].as_array().cloned().unwrap_or_default();
             lines.iter().find(|line| line["name"] == name).map(|line| line[side].clone())
         };
-        let home = trade.must("51", &Ask::get("/v1/trial-balance".into())).await.body;
-        let serving = trade.must("44", &Ask::get("/v1/trial-balance".into())).await.body;
+        let home = trade.must("51", &Request::get("/v1/trial-balance")).await.body;
+        let serving = trade.must("44", &Request::get("/v1/trial-balance")).await.body;
         assert_eq!(due(&home, "due_to:44", "credit"), Some(json!(yuan(PRICE))), "{home}");
         assert_eq!(due(&serving, "due_from:51", "debit"), Some(json!(yuan(PRICE))), "{serving}");
 
         // And no.
         let taken = trade.run("44", on_the_web("another", &visitor, &product)).await.expect("answered");
-        let refused = taken.text("order_id");
+        let refused = taken.expect_text("order_id");
         let other = code_sent_to(trade, &visitor, Some(&code)).await;
         sends(trade, "no", &visitor, &format!("N{other}")).await;
         until_order(trade, &refused, "declined").await;

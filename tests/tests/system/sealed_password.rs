@@ -10,7 +10,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
-use mpss_tests::client::{Answer, Ask, yuan};
+use mpss_api_types::{Request, Response, yuan};
 use mpss_tests::country::{Country, NATIONAL, SeenAt};
 use mpss_tests::fixture::{TIMEOUT, TestDir, plan, prepare};
 use mpss_tests::seeded::Seeded;
@@ -136,25 +136,30 @@ fn all_below(folder: &Path) -> Vec<u8> {
     bytes
 }
 
-fn order_of(key: &str, msisdn: &str, product: &str, password: &str, more: &Value) -> Ask {
+fn order_of(key: &str, msisdn: &str, product: &str, password: &str, more: &Value) -> Request {
     let mut body = json!({
         "msisdn": msisdn, "product_id": product, "quantity": 1, "account_kind": "virtual", "payment_password": password,
         "channel": "app",
     });
     let more = more.as_object().expect("an object").clone();
     body.as_object_mut().expect("an object").extend(more);
-    Ask::post("/v1/orders", key, body)
+    Request::post("/v1/orders", body).with_key(key)
 }
 
 /// Opens an account with a password of its own and puts money in.
 async fn open(trade: Trade<'_>, msisdn: &str, password: &str) {
     let body = json!({ "msisdn": msisdn, "kind": "virtual", "payment_password": password });
-    let account = trade.must("51", &Ask::post("/v1/accounts", format!("open-{msisdn}"), body)).await.text("account_id");
+    let account = trade
+        .must("51", &Request::post("/v1/accounts", body).with_key(format!("open-{msisdn}")))
+        .await
+        .expect_text("account_id");
     let body = json!({ "method": "cash", "amount": yuan(MONEY) });
-    trade.must("51", &Ask::post(format!("/v1/accounts/{account}/top-ups"), format!("cash-{msisdn}"), body)).await;
+    trade
+        .must("51", &Request::post(format!("/v1/accounts/{account}/top-ups"), body).with_key(format!("cash-{msisdn}")))
+        .await;
 }
 
-async fn bought(trade: Trade<'_>, serving: &str, ask: Ask) -> Answer {
+async fn bought(trade: Trade<'_>, serving: &str, ask: Request) -> Response {
     let answer = patience::until("the order is taken", TIMEOUT, async || {
         let answer = trade.run(serving, Errand { ask: ask.clone(), kind: Kind::Purchase { sp_accepts: true } }).await?;
         // On a busy machine the request for the home province's key can time out.
@@ -204,10 +209,10 @@ fn a_password_typed_in_another_province_is_nowhere_in_the_clear() {
             open(trade, &msisdn, password).await;
             let here = json!({ "location": "44" });
             let ask = order_of(&format!("roaming-{number}"), &msisdn, &product, password, &here);
-            let order = bought(trade, "44", ask).await.text("order_id");
+            let order = bought(trade, "44", ask).await.expect_text("order_id");
             patience::until("it is delivered", TIMEOUT, async || {
                 let order = trade.order("44", &order, 1).await?;
-                if order.text("status") == "delivered" { Ok(()) } else { Err(order.body.to_string()) }
+                if order.expect_text("status") == "delivered" { Ok(()) } else { Err(order.body.to_string()) }
             })
             .await;
             bought(trade, NATIONAL, order_of(&format!("national-{number}"), &msisdn, &for_all, password, &here)).await;

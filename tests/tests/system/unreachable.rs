@@ -1,7 +1,7 @@
 //! Network partitions between provinces: what is begun is brought to its end when they are back, once, and whoever does
 //! not need them goes on.
 
-use mpss_tests::client::{Answer, Ask, yuan};
+use mpss_api_types::{Request, Response, yuan};
 use mpss_tests::country::{NATIONAL, Node};
 use mpss_tests::fixture::{LOST_PAYMENT_TIMEOUT_MS, PAYMENT_TIMEOUT_MS, TIMEOUT, plan, with_country};
 use mpss_tests::seeded::Seeded;
@@ -44,7 +44,7 @@ fn only_node(trade: Trade<'_>, province: &str) -> std::sync::Arc<Node> {
 }
 
 /// A purchase of a visitor, in 44.
-async fn visitor_buys(trade: Trade<'_>, scene: &Scene, key: &str) -> Result<Answer, String> {
+async fn visitor_buys(trade: Trade<'_>, scene: &Scene, key: &str) -> Result<Response, String> {
     let ask = purchase(key, &scene.visitor, &scene.for_visitors, Some("44"));
     trade.run("44", Errand { ask, kind: Kind::Purchase { sp_accepts: true } }).await
 }
@@ -63,7 +63,7 @@ fn a_payment_nobody_answers_is_reversed_and_a_late_one_revives_nothing() {
         let scene = set_up(trade, "still").await;
         let home = only_node(trade, "51");
         // From now on 44 has the key that passwords for 51 are sealed with; without it nothing would be begun.
-        let first = visitor_buys(trade, &scene, "still-before").await.expect("answered").text("order_id");
+        let first = visitor_buys(trade, &scene, "still-before").await.expect("answered").expect_text("order_id");
         until_order(trade, &first, "delivered", |order| order["status"] == "delivered").await;
         trade.set_payment_timeout("44", SHORT_PAYMENT_TIMEOUT_MS).await;
         for round in 0..3 {
@@ -71,9 +71,9 @@ fn a_payment_nobody_answers_is_reversed_and_a_late_one_revives_nothing() {
             home.process.freeze();
             let answer = visitor_buys(trade, &scene, &format!("still-{round}")).await.expect("answered");
             // The payment timeout may expire before the response is sent.
-            let is_open = matches!(answer.text("status").as_str(), "paying" | "reversing");
+            let is_open = matches!(answer.expect_text("status").as_str(), "paying" | "reversing");
             assert!(answer.status == 201 && is_open, "{} {}", answer.status, answer.body);
-            let order = answer.text("order_id");
+            let order = answer.expect_text("order_id");
             let reversing = until_order(trade, &order, "reversing", |order| order["status"] == "reversing").await;
             let asked = reversing["timeline"].as_array().expect("a timeline").iter();
             let asked = asked.filter(|entry| entry["event"] == "reversal_asked").count();
@@ -83,7 +83,7 @@ fn a_payment_nobody_answers_is_reversed_and_a_late_one_revives_nothing() {
             home.process.thaw();
             until_order(trade, &order, "reversed", |order| order["status"] == "reversed").await;
             let again = visitor_buys(trade, &scene, &format!("still-{round}")).await.expect("answered");
-            assert_eq!((again.text("order_id"), again.replayed), (order, true));
+            assert_eq!((again.expect_text("order_id"), again.replayed), (order, true));
         }
         trade.set_payment_timeout("44", PAYMENT_TIMEOUT_MS).await;
         let account = trade.record.rows().wallets[&scene.visitor].account_id.clone();
@@ -103,9 +103,9 @@ fn a_home_that_is_gone_costs_nobody_anything() {
         let url = trade.country.urls("44").remove(0);
         let ask = purchase("gone-1", &scene.visitor, &scene.for_visitors, Some("44"));
         let errand = Errand { ask: ask.clone(), kind: Kind::Purchase { sp_accepts: true } };
-        match trade.client.once(&url, &ask).await.expect("answered") {
+        match trade.client.send_once(&url, &ask).await.expect("answered") {
             // Nothing happened, and it says when to come again.
-            answer if answer.status == 503 => assert!(answer.retry_after.is_some(), "{}", answer.body),
+            answer if answer.status == 503 => assert!(answer.header("retry-after").is_some(), "{}", answer.body),
             answer => {
                 assert!(matches!(answer.status, 201 | 504), "{} {}", answer.status, answer.body);
                 trade.record.note("44", &errand.kind, &answer);
@@ -132,15 +132,15 @@ fn without_the_national_platform_provinces_go_on() {
         assert!(visitor_buys(trade, &scene, "alone-visitor").await.expect("answered").is_success());
         let sent = trade.transfer("44", "alone-transfer", (&scene.local, &scene.visitor), 50).await;
         assert!(sent.expect("answered").is_success());
-        let shown = trade.must("44", &Ask::get(format!("/v1/catalogue?msisdn={}", scene.local))).await.body;
+        let shown = trade.must("44", &Request::get(format!("/v1/catalogue?msisdn={}", scene.local))).await.body;
         let ids: Vec<_> =
             shown["products"].as_array().expect("products").iter().map(|row| &row["product_id"]).collect();
         assert!(ids.contains(&&json!(scene.for_locals)), "{shown}");
         // What only it can sell is refused as "not now", and nothing happened.
         let ask = purchase("alone-national", &scene.local, &scene.for_all, None);
         let url = trade.country.urls("44").remove(0);
-        let refused = trade.client.once(&url, &ask).await.expect("answered");
-        assert_eq!((refused.status, refused.retry_after.is_some()), (503, true), "{}", refused.body);
+        let refused = trade.client.send_once(&url, &ask).await.expect("answered");
+        assert_eq!((refused.status, refused.header("retry-after").is_some()), (503, true), "{}", refused.body);
         national.process.start();
         trade.country.ready(&national).await;
         let errand = Errand { ask, kind: Kind::Purchase { sp_accepts: true } };
@@ -156,18 +156,20 @@ fn refunds_reversals_and_transfers_wait_for_a_province_that_is_down() {
         let home = only_node(trade, "51");
         let mut orders = Vec::new();
         for number in 0..2 {
-            let order =
-                visitor_buys(trade, &scene, &format!("later-{number}")).await.expect("answered").text("order_id");
+            let order = visitor_buys(trade, &scene, &format!("later-{number}"))
+                .await
+                .expect("answered")
+                .expect_text("order_id");
             until_order(trade, &order, "delivered", |order| order["status"] == "delivered").await;
             orders.push(order);
         }
         home.process.kill();
         let refund = trade.refund("44", "later-refund", &orders[0], 30).await.expect("answered");
-        assert_eq!((refund.status, refund.text("status").as_str()), (201, "pending"), "{}", refund.body);
+        assert_eq!((refund.status, refund.expect_text("status").as_str()), (201, "pending"), "{}", refund.body);
         let reversal = trade.reverse("44", "later-reversal", &orders[1]).await.expect("answered");
-        assert_eq!((reversal.status, reversal.text("status").as_str()), (200, "reversing"), "{}", reversal.body);
+        assert_eq!((reversal.status, reversal.expect_text("status").as_str()), (200, "reversing"), "{}", reversal.body);
         let sent = trade.transfer("44", "later-transfer", (&scene.local, &scene.visitor), 70).await.expect("answered");
-        assert_eq!((sent.status, sent.text("status").as_str()), (201, "crediting"), "{}", sent.body);
+        assert_eq!((sent.status, sent.expect_text("status").as_str()), (201, "crediting"), "{}", sent.body);
         // The serving side restarts as well: what is to be told is in its log, not in its memory.
         let serving = only_node(trade, "44");
         serving.process.kill();
@@ -190,9 +192,9 @@ fn a_transfer_that_can_not_be_credited_comes_back() {
         let nobody = number_table::subscriber_of("51", &mut Seeded::new(10));
         let sent = trade.transfer("44", "back", (&scene.local, &nobody), 70).await.expect("answered");
         assert!(sent.is_success(), "{}", sent.body);
-        let id = sent.text("transfer_id");
+        let id = sent.expect_text("transfer_id");
         patience::until("the money is back", TIMEOUT, async || {
-            let now = trade.must("44", &Ask::get(format!("/v1/transfers/{id}"))).await.body;
+            let now = trade.must("44", &Request::get(format!("/v1/transfers/{id}"))).await.body;
             if now["status"] == "returned" { Ok(()) } else { Err(now.to_string()) }
         })
         .await;

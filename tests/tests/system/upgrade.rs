@@ -3,7 +3,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use mpss_tests::client::Ask;
+use mpss_api_types::Request;
 use mpss_tests::country::Node;
 use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::rolling::{self, bought, open_shop};
@@ -19,8 +19,8 @@ const COULD_NOT_GO_ON: [i32; 2] = [3, 4];
 
 /// Group status as the node itself reports it.
 async fn group_at(trade: Trade<'_>, node: &Node) -> Result<Value, String> {
-    let ask = Ask::get("/v1/cluster".into()).header("mpss-to-leader", "1");
-    let answer = trade.country.client().once(&node.url(), &ask).await?;
+    let ask = Request::get("/v1/cluster").header("mpss-to-leader", "1");
+    let answer = trade.country.client().send_once(&node.url(), &ask).await?;
     if answer.is_success() { Ok(answer.body) } else { Err(format!("{} {}", answer.status, answer.body)) }
 }
 

@@ -1,7 +1,7 @@
 //! Purchase visibility (product §1): the whole table home × location × scope by every path that shows or sells. What
 //! must come out is written here once more, by hand.
 
-use mpss_tests::client::{Answer, Ask};
+use mpss_api_types::{Request, Response};
 use mpss_tests::country::{CountryPlan, NATIONAL};
 use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::seeded::Seeded;
@@ -71,7 +71,7 @@ async fn set_up(trade: Trade<'_>) -> Table {
 }
 
 /// The answer to an order is what the rule says, with the right explanation.
-fn judge(answer: &Answer, must: Option<&str>, what: &str) -> Result<(), String> {
+fn judge(answer: &Response, must: Option<&str>, what: &str) -> Result<(), String> {
     let right = match must {
         None => answer.status == 201 && answer.body["status"] != "declined",
         Some(reason) => {
@@ -102,7 +102,7 @@ async fn every_order(trade: Trade<'_>, table: &Table) {
                     );
                     let key = format!("v-{asked}");
                     let ask = purchase(&key, buyer, &product.id, told);
-                    let answer = trade.client.ask(&[node.url()], &ask, TIMEOUT).await;
+                    let answer = trade.client.send_within(&[node.url()], &ask, TIMEOUT).await.map_err(String::from);
                     let must = hidden(product, home, location);
                     wrong.extend(answer.and_then(|answer| judge(&answer, must, &what)).err());
                     asked += 1;
@@ -168,8 +168,8 @@ impl Catalogue {
 }
 
 async fn catalogue(trade: Trade<'_>, url: &str, query: &str) -> Catalogue {
-    let ask = Ask::get(format!("/v1/catalogue?{query}"));
-    let answer = trade.client.ask(&[url.to_owned()], &ask, TIMEOUT).await.expect("answered");
+    let ask = Request::get(format!("/v1/catalogue?{query}"));
+    let answer = trade.client.send_within(&[url.to_owned()], &ask, TIMEOUT).await.expect("answered");
     assert_eq!(answer.status, 200, "{}", answer.body);
     Catalogue(answer.body)
 }

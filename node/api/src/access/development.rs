@@ -1,12 +1,18 @@
 //! Development mode (`auth.mode = "development"`): the shared listener, and a client that acts as the built-in users.
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use axum::extract::{MatchedPath, Request};
 use axum::http::{HeaderMap, Method};
 use bytes::Bytes;
+use mpss_api_types::Client;
 use mpss_core::staff::SessionOf;
 use mpss_core::staff::built_in::{self, AGENT, CHANNEL, NODE_TOKEN_PREFIX, USERS};
 use mpss_domain::staff::{Act, Actor, Outsider, Role};
+use mpss_routing::http::{NoReply, NodeLink, client_builder, sockets_of};
 use mpss_routing::{PeerCall, PeerReply};
+use mpss_runtime::BoxFuture;
 use mpss_secrets::staff_keys::{digest, is_token};
 use serde_json::Value;
 
@@ -149,22 +155,25 @@ where
     Ok(result)
 }
 
-/// Like [`send`], over HTTP to the node at the base URL `url`.
-///
-/// # Errors
-/// Returns an error if a request gets no complete response.
-pub async fn send_over_http(client: &reqwest::Client, url: &str, call: PeerCall) -> reqwest::Result<PeerReply> {
-    let transport = move |call: PeerCall| async move {
-        let method = Method::from_bytes(call.method.as_bytes()).unwrap_or_default();
-        let request = client.request(method, format!("{url}{}", call.path)).body(call.body);
-        let response =
-            call.headers.iter().fold(request, |request, (name, value)| request.header(name, value)).send().await?;
-        let headers = response.headers().iter();
-        let headers =
-            headers.filter_map(|(name, value)| Some((name.to_string(), value.to_str().ok()?.to_owned()))).collect();
-        Ok(PeerReply { status: response.status().as_u16(), headers, body: response.bytes().await? })
-    };
-    send(call, transport).await
+/// A transport that [sends](send) as the built-in users over another transport.
+pub struct BuiltInUsers(pub Arc<dyn NodeLink>);
+
+impl NodeLink for BuiltInUsers {
+    fn ask<'a>(
+        &'a self,
+        url: &'a str,
+        call: &'a PeerCall,
+        timeout: Duration,
+    ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
+        Box::pin(send(call.clone(), move |call| async move { self.0.ask(url, &call, timeout).await }))
+    }
+}
+
+/// Returns an HTTP client that acts as the built-in users. For `key_prefix` see [`Client::new`].
+pub fn client(key_prefix: impl Into<String>) -> Client {
+    // Tests and demos run on loaded machines, where a full accept queue delays a connection by seconds.
+    let sockets = sockets_of(client_builder().connect_timeout(Duration::from_secs(10)), Box::new(|_| {}));
+    Client::new(key_prefix, Arc::new(BuiltInUsers(sockets)))
 }
 
 /// Returns the `Authorization` header with this bearer token.

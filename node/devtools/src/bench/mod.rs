@@ -303,7 +303,7 @@ async fn ask_leader<T: serde::de::DeserializeOwned>(
     read(province.caller.post(std::slice::from_ref(&leader.bench_url), path, &body).await?)
 }
 
-fn read<T: serde::de::DeserializeOwned>(answer: crate::demo::Answer) -> Result<T, Failure> {
-    let told = answer.told();
+fn read<T: serde::de::DeserializeOwned>(answer: mpss_api_types::Response) -> Result<T, Failure> {
+    let told = answer.to_string();
     serde_json::from_value(answer.body).map_err(|error| Failure::check(format!("{error}: {told}")))
 }

@@ -8,12 +8,13 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use mpss_api::development;
+use mpss_api_types::Client;
 use mpss_domain::ProvinceId;
 use mpss_node::telemetry::ProcessUsage;
 use serde_json::Value;
 
 use crate::command_line::Failure;
-use crate::demo::Caller;
 use crate::demo::place::{Map, Place};
 
 /// Timeout for a process to become ready.
@@ -135,7 +136,7 @@ pub(super) struct Province {
     pub(super) map: Map,
     pub(super) nodes: Vec<NodeProcess>,
     pub(super) simulators: Vec<Process>,
-    pub(super) caller: Caller,
+    pub(super) caller: Client,
 }
 
 impl Province {
@@ -177,7 +178,7 @@ impl Province {
             map,
             nodes: Vec::new(),
             simulators: vec![sp?, sms?],
-            caller: Caller::with_patience(format!("bench-{}", std::process::id()), PATIENCE)?,
+            caller: development::client(format!("bench-{}", std::process::id())).with_attempt_timeout(PATIENCE),
         };
         crate::demo::certificates::issue(folder, &started.map)?;
         let seal = format!("seal.keys.1 = \"{}\"", crate::demo::place::pepper());
@@ -218,8 +219,8 @@ impl Province {
             let told = std::fs::read_to_string(self.ready_file(&place)).ok();
             if let Some(told) = told {
                 let told: Value = serde_json::from_str(&told).unwrap_or_default();
-                let ready = self.caller.look(&place.url(), "/readyz", LOOK_MAX).await;
-                if ready.is_ok_and(|answer| answer.is_done()) {
+                let ready = self.caller.probe(&place.url(), "/readyz", LOOK_MAX).await;
+                if ready.is_ok_and(|answer| answer.is_success()) {
                     let bench_url = told["bench_url"].as_str().unwrap_or_default().to_owned();
                     return Ok(NodeProcess { place, process, bench_url, started_in: begun.elapsed() });
                 }
@@ -253,7 +254,7 @@ impl Province {
         let give_up = Instant::now() + READY_MAX;
         while Instant::now() < give_up {
             for node in &self.nodes {
-                let Ok(answer) = self.caller.look(&node.place.url(), "/v1/cluster", LOOK_MAX).await else { continue };
+                let Ok(answer) = self.caller.probe(&node.place.url(), "/v1/cluster", LOOK_MAX).await else { continue };
                 let named = answer.body["leader"].as_u64();
                 if let Some(leader) = self.nodes.iter().find(|node| Some(node.place.number) == named) {
                     return Ok(leader);

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use mpss_api_types::{fen, yuan};
 use serde_json::Value;
 
 use super::door;
@@ -12,7 +13,6 @@ use super::processes::Province;
 use super::proposer::Done;
 use super::shop::Shop;
 use crate::command_line::{Failure, Paint, Printer};
-use crate::demo::{fen, yuan};
 
 /// Acknowledged purchases and money, to be compared with the books.
 #[derive(Default)]

@@ -95,7 +95,7 @@ async fn open_orders(folder: &Path, orders: u64) -> Result<(u64, u64), Failure> 
     let shop = shop::open(&province, 1).await?;
     texts_sent(&province).await?;
     let (_, without, _) = fresh_start(&mut province, number).await?;
-    province.caller.put(&province.map.sp_url(), "/simulator/sps/bench-1-0", &json!({ "mode": "silent" })).await?;
+    province.caller.put(&[province.map.sp_url()], "/simulator/sps/bench-1-0", &json!({ "mode": "silent" })).await?;
     let ask = Purchases { is_paced: false, run: 2, ..Purchases::counted(&shop, orders, orders) };
     let open = ask_leader::<Done>(&province, "/bench/purchases", &ask).await?.acknowledged;
     notices_only(&province, open).await?;
@@ -132,8 +132,8 @@ pub(super) async fn fresh_start(province: &mut Province, number: u64) -> Result<
     let node = province.nodes.iter().find(|node| node.place.number == number).expect("one of its nodes");
     let url = std::slice::from_ref(&node.bench_url);
     let taken = province.caller.post(url, "/bench/snapshot", &json!({})).await?;
-    if !taken.is_done() || taken.body["error"].is_string() {
-        return Err(Failure::check(format!("no snapshot: {}", taken.told())));
+    if !taken.is_success() || taken.body["error"].is_string() {
+        return Err(Failure::check(format!("no snapshot: {taken}")));
     }
     let snapshot = taken.body["took_ms"].as_u64().unwrap_or_default();
     let started = millis(province.restart(number).await?.started_in);

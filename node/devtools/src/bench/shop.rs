@@ -1,12 +1,12 @@
 //! Products of the benchmark: one for each of so many SPs.
 
+use mpss_api_types::yuan;
 use serde_json::json;
 
 use super::PRICE;
 use super::http1::ID_BYTES;
 use super::processes::Province;
 use crate::command_line::Failure;
-use crate::demo::yuan;
 
 /// No order of the bench may run into its delivery deadline while the outbox is behind, in ms.
 const DELIVERY_DEADLINE_MS: u64 = 600_000;
@@ -36,7 +36,7 @@ pub(super) async fn open_for(province: &Province, count: u32, scope: &str) -> Re
     let mut shop = Shop { products: Vec::new(), sps: Vec::new() };
     let must = async |path: &str, body: serde_json::Value| {
         let answer = province.caller.post(&doors, path, &body).await?;
-        if answer.is_done() { Ok(answer) } else { Err(Failure::start(format!("{path}: {}", answer.told()))) }
+        if answer.is_success() { Ok(answer) } else { Err(Failure::start(format!("{path}: {answer}"))) }
     };
     for number in 0..count {
         let notice_url = format!("{}/sps/bench-{count}-{number}/notices", province.map.sp_url());

@@ -2,45 +2,46 @@
 
 use std::time::Duration;
 
+use mpss_api::development;
+use mpss_api_types::{Client, Response};
 use serde_json::{Value, json};
 
 use crate::command_line::Failure;
-use crate::demo::{Answer, Caller};
 use crate::sandbox::Exchange;
 
 /// Timeout of one request.
 const LOOK_MAX: Duration = Duration::from_secs(20);
 
 /// Asks a sandbox.
-pub(super) struct Client {
-    caller: Caller,
+pub(super) struct SandboxClient {
+    caller: Client,
     url: String,
 }
 
-impl Client {
+impl SandboxClient {
     pub(super) fn new(url: &str) -> Result<Self, Failure> {
         let url = url.trim_end_matches('/').to_owned();
         // Another name for each run: what one run asks is not what another one has asked.
         let mut name = crate::demo::place::pepper();
         name.truncate(16);
-        Ok(Self { caller: Caller::new(format!("conformance-{name}"))?, url })
+        Ok(Self { caller: development::client(format!("conformance-{name}")), url })
     }
 
     /// Description of the sandbox: its SP, product and subscribers.
     pub(super) async fn sandbox(&self) -> Result<Value, Failure> {
-        let found = self.caller.look(&self.url, "/sandbox", LOOK_MAX).await;
+        let found = self.caller.probe(&self.url, "/sandbox", LOOK_MAX).await;
         let found = found.map_err(|why| Failure::usage(format!("--sandbox {}: {why}", self.url)))?;
-        if found.is_done() && found.body["sp_id"].is_string() {
+        if found.is_success() && found.body["sp_id"].is_string() {
             Ok(found.body)
         } else {
-            Err(Failure::usage(format!("--sandbox {}: no sandbox is there: {}", self.url, found.told())))
+            Err(Failure::usage(format!("--sandbox {}: no sandbox is there: {found}", self.url)))
         }
     }
 
     /// Sets what becomes of the next requests of the SP, or of what it is told.
     pub(super) async fn play(&self, what: &str, manner: Value) -> Result<(), Failure> {
         let path = format!("/sandbox/{what}");
-        done(&path, self.caller.put(&self.url, &path, &manner).await?).map(|_| ())
+        done(&path, self.caller.put(std::slice::from_ref(&self.url), &path, &manner).await?).map(|_| ())
     }
 
     /// Exchanges after a number, and the number of the last.
@@ -59,19 +60,19 @@ impl Client {
         Ok((answer.body["status"].as_u64().unwrap_or_default(), answer.body["answer"].clone()))
     }
 
-    pub(super) async fn get(&self, path: &str) -> Result<Answer, Failure> {
-        self.caller.get(std::slice::from_ref(&self.url), path).await
+    pub(super) async fn get(&self, path: &str) -> Result<Response, Failure> {
+        Ok(self.caller.get(std::slice::from_ref(&self.url), path).await?)
     }
 
-    pub(super) async fn post(&self, path: &str, body: &Value) -> Result<Answer, Failure> {
-        self.caller.post(std::slice::from_ref(&self.url), path, body).await
+    pub(super) async fn post(&self, path: &str, body: &Value) -> Result<Response, Failure> {
+        Ok(self.caller.post(std::slice::from_ref(&self.url), path, body).await?)
     }
 
     /// Gives a task to whoever drives the SP.
     pub(super) async fn give(&self, driver: &str, task: &Value) -> Result<(), String> {
         let (url, path) = split(driver).ok_or_else(|| "http://host:port/path, or https".to_owned())?;
-        let answer = self.caller.post(&[url.to_owned()], path, task).await.map_err(|failure| failure.what)?;
-        if answer.is_done() { Ok(()) } else { Err(answer.told()) }
+        let answer = self.caller.post(&[url.to_owned()], path, task).await?;
+        if answer.is_success() { Ok(()) } else { Err(answer.to_string()) }
     }
 }
 
@@ -82,8 +83,8 @@ fn split(url: &str) -> Option<(&str, &str)> {
     Some((&url[..end], &url[end..]))
 }
 
-fn done(what: &str, answer: Answer) -> Result<Answer, Failure> {
-    if answer.is_done() { Ok(answer) } else { Err(Failure::start(format!("{what}: {}", answer.told()))) }
+fn done(what: &str, answer: Response) -> Result<Response, Failure> {
+    if answer.is_success() { Ok(answer) } else { Err(Failure::start(format!("{what}: {answer}"))) }
 }
 
 #[cfg(test)]

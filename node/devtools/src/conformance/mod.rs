@@ -18,7 +18,7 @@ mod play;
 mod report;
 
 use cases::{CASES, Case, Level};
-use client::Client;
+use client::SandboxClient;
 use play::{Run, Verdict};
 use report::Report;
 
@@ -41,7 +41,7 @@ async fn play_all(
     cases: &[&'static Case],
     printer: &mut Printer,
 ) -> Result<(), Failure> {
-    let client = Client::new(&arguments.sandbox)?;
+    let client = SandboxClient::new(&arguments.sandbox)?;
     let sandbox = client.sandbox().await?;
     let patience = Duration::from_secs(arguments.patience_s);
     let mut run = Run::begin(client, &sandbox, arguments.driver.clone(), patience).await?;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 
 use super::cases::{Case, Play};
-use super::client::Client;
+use super::client::SandboxClient;
 use super::judge;
 use crate::command_line::{Failure, Printer};
 use crate::sandbox::Exchange;
@@ -30,7 +30,7 @@ pub(super) enum Verdict {
 
 /// One run.
 pub(super) struct Run {
-    client: Client,
+    client: SandboxClient,
     driver: Option<String>,
     patience: Duration,
     password: String,
@@ -75,7 +75,7 @@ type Passed = Result<String, Halt>;
 impl Run {
     /// Begins a run in this sandbox, which has not to play anything yet.
     pub(super) async fn begin(
-        client: Client,
+        client: SandboxClient,
         sandbox: &Value,
         driver: Option<String>,
         patience: Duration,
@@ -168,10 +168,10 @@ impl Run {
             "payment_password": self.password, "channel": "app",
         });
         let answer = self.client.post("/v1/orders", &body).await?;
-        if answer.is_done() {
+        if answer.is_success() {
             Ok(answer.text("order_id").to_owned())
         } else {
-            Err(Failure::start(format!("a purchase in the sandbox: {}", answer.told())))
+            Err(Failure::start(format!("a purchase in the sandbox: {answer}")))
         }
     }
 
@@ -267,8 +267,8 @@ impl Run {
         let order = self.own_order().await?;
         let body = json!({ "reason": "conformance" });
         let answer = self.client.post(&format!("/v1/orders/{order}/reversal"), &body).await?;
-        if !answer.is_done() {
-            return Err(Failure::start(format!("a reversal in the sandbox: {}", answer.told())).into());
+        if !answer.is_success() {
+            return Err(Failure::start(format!("a reversal in the sandbox: {answer}")).into());
         }
         let accepts = |exchange: &Exchange| exchange.tells("cancel", &order) && exchange.accepts(&order);
         if self.until(|seen| seen.iter().any(accepts).then_some(()), 0).await?.is_some() {

@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use mpss_api_types::{fen, yuan};
 use mpss_domain::ProvinceId;
 pub(super) use mpss_node::command_line::Books;
 
-use super::caller::{fen, yuan};
 use super::nation::{LOOK_MAX, LOOK_PAUSE, provinces};
 use super::stage::Stage;
 use crate::command_line::{Align, Failure, Paint, Table};
@@ -128,7 +128,7 @@ async fn look(stage: &Stage<'_>) -> Result<Sight, Failure> {
         const FINAL: [&str; 4] = ["delivered", "reversed", "partly_refunded", "refunded"];
         let answer = stage.caller.get(&stage.doors(order.place), &format!("/v1/orders/{}", order.id)).await?;
         if !FINAL.contains(&answer.text("status")) {
-            sight.orders.push(format!("order {} is {}", order.id, answer.told()));
+            sight.orders.push(format!("order {} is {answer}", order.id));
         }
     }
     Ok(sight)
@@ -138,9 +138,9 @@ async fn look_at_province(stage: &Stage<'_>, province: ProvinceId, sight: &mut S
     let of = format!("{} {province}", province.name_zh());
     let (mut positions, mut digests) = (BTreeSet::new(), BTreeMap::<u64, String>::new());
     for place in stage.nation.map().of(province) {
-        let told = match stage.caller.look(&place.url(), "/v1/trial-balance", LOOK_MAX).await {
-            Ok(answer) => Books::read(&answer.body).ok_or_else(|| answer.told()),
-            Err(why) => Err(why),
+        let told = match stage.caller.probe(&place.url(), "/v1/trial-balance", LOOK_MAX).await {
+            Ok(answer) => Books::read(&answer.body).ok_or_else(|| answer.to_string()),
+            Err(why) => Err(why.into()),
         };
         let books = match told {
             Ok(books) => books,

@@ -14,12 +14,12 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::routing::{get, post};
 use axum::{Json, Router};
+use mpss_api::development;
 use mpss_domain::{Command, LogTime, ProvinceId, Verb};
 use mpss_runtime::{Clock, MovableClock};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::caller::Caller;
 use super::clocks::moment;
 use super::fleet::{Fleet, READY_MAX};
 use super::nation::LOOK_PAUSE;
@@ -128,7 +128,7 @@ async fn start(State(control): State<Control>, Path(name): Path<String>) -> Answ
     control.fleet.start(place).await.map_err(failed)?;
     // Without a majority it can not become ready, and whoever starts one node after the other would wait for ever.
     if control.fleet.quorum(place.province()).is_some() {
-        let caller = Caller::new("control").map_err(failed)?;
+        let caller = development::client("control");
         control.fleet.ready(&caller, place).await.map_err(failed)?;
     }
     Ok(Json(json!({ "node": name, "running": true })))

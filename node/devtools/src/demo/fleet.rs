@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use mpss_api_types::Client;
 use mpss_core::context::Context;
 use mpss_domain::ProvinceId;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use super::caller::Caller;
 use super::clocks::Clocks;
 use super::nation::{LOOK_MAX, LOOK_PAUSE};
 use super::node_threads::{Fatal, NodeThreads};
@@ -64,13 +64,13 @@ impl Fleet {
     }
 
     /// Waits until a node takes requests.
-    pub(super) async fn ready(&self, caller: &Caller, place: &Place) -> Result<(), Failure> {
+    pub(super) async fn ready(&self, caller: &Client, place: &Place) -> Result<(), Failure> {
         let give_up = Instant::now() + READY_MAX;
         loop {
-            let why = match caller.look(&place.health_url(), "/readyz", LOOK_MAX).await {
-                Ok(answer) if answer.is_done() => return Ok(()),
-                Ok(answer) => answer.told(),
-                Err(why) => why,
+            let why = match caller.probe(&place.health_url(), "/readyz", LOOK_MAX).await {
+                Ok(answer) if answer.is_success() => return Ok(()),
+                Ok(answer) => answer.to_string(),
+                Err(why) => why.into(),
             };
             if let Some(fatal) = self.fatal.borrow().clone() {
                 return Err(Failure::start(fatal));

@@ -36,8 +36,6 @@ mod secure;
 mod sp_events;
 mod stage;
 
-use mpss_node::command_line::caller;
-pub(crate) use mpss_node::command_line::caller::{Answer, Caller, fen, yuan};
 use mpss_node::telemetry::{LogTarget, start_logs};
 use nation::{Nation, Progress};
 use place::{Folder, Map};

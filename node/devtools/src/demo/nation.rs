@@ -7,6 +7,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::StreamExt;
+use mpss_api::development;
+use mpss_api_types::Client;
 use mpss_core::staff::built_in;
 use mpss_domain::{LogTime, ProvinceId};
 use mpss_gateways::bank::wire::Wire;
@@ -20,7 +22,6 @@ use mpss_simulators::upp::UppSimulator;
 use serde_json::{Value, json};
 use tokio::sync::watch;
 
-use super::caller::Caller;
 use super::clocks::Clocks;
 use super::fleet::{Fleet, READY_MAX};
 use super::place::{Map, OutsidePlaces, Place, SP_PROVINCE};
@@ -100,7 +101,7 @@ impl Nation {
                 progress(Progress::Started(place));
             }
         }
-        let caller = Caller::new("ready")?;
+        let caller = development::client("ready");
         for place in &nation.map.places {
             nation.fleet.ready(&caller, place).await?;
             progress(Progress::Ready(place));
@@ -203,27 +204,27 @@ impl Nation {
             return Ok(());
         }
         let province = ProvinceId::new(SP_PROVINCE).expect("a province of the demo");
-        let caller = Caller::new("portal")?;
+        let caller = development::client("portal");
         let body = json!({ "name": "珠江商户", "notice_url": format!("{}/sps/portal/notices", self.map.sp_url()) });
         let answer = caller.post(&self.map.urls(province), "/v1/sps", &body).await?;
-        if !answer.is_done() {
-            return Err(Failure::start(format!("the portal's SP is not admitted: {}", answer.told())));
+        if !answer.is_success() {
+            return Err(Failure::start(format!("the portal's SP is not admitted: {answer}")));
         }
         let failed = |why: String| Failure::start(format!("the SP's user was not added: {why}"));
         let node = self.map.of(province).find_map(|place| self.context(place));
         let node = node.ok_or_else(|| failed("no node runs".to_owned()))?;
-        let sp = answer.text("sp_id").parse().map_err(|_| failed(answer.told()))?;
+        let sp = answer.text("sp_id").parse().map_err(|_| failed(answer.to_string()))?;
         built_in::add_sp_user(&node, sp).await.map_err(|error| failed(error.to_string()))?;
         self.map.set_portal_sp(answer.text("sp_id"));
         self.map.save(&self.folder)
     }
 
     /// The replica that leads a province, as the nodes themselves say.
-    pub(crate) async fn leader(&self, caller: &Caller, province: ProvinceId) -> Result<Place, Failure> {
+    pub(crate) async fn leader(&self, caller: &Client, province: ProvinceId) -> Result<Place, Failure> {
         let give_up = Instant::now() + READY_MAX;
         loop {
             for place in self.map.of(province) {
-                let Ok(answer) = caller.look(&place.url(), "/v1/cluster", LOOK_MAX).await else { continue };
+                let Ok(answer) = caller.probe(&place.url(), "/v1/cluster", LOOK_MAX).await else { continue };
                 let named = answer.body["leader"].as_u64();
                 let leader = self.map.of(province).find(|other| Some(other.number) == named);
                 // A node that was killed can not lead; whoever names it has not noticed yet.
@@ -244,7 +245,7 @@ impl Nation {
     }
 
     /// Starts a node again where it was, and waits until it takes requests.
-    pub(crate) async fn restart(&self, caller: &Caller, place: &Place) -> Result<(), Failure> {
+    pub(crate) async fn restart(&self, caller: &Client, place: &Place) -> Result<(), Failure> {
         self.fleet.start(place).await?;
         self.fleet.ready(caller, place).await
     }

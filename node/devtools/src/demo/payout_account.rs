@@ -1,9 +1,9 @@
 //! SPs of the demo and the sandbox are admitted without an application, so they get their bank account apart.
 
+use mpss_api_types::{Client, Response};
 use mpss_domain::accounting::terms::CustodyAccount;
 use serde_json::{Value, json};
 
-use super::{Answer, Caller};
 use crate::command_line::Failure;
 
 /// The bank of every such SP.
@@ -21,22 +21,22 @@ pub(super) fn custody_account() -> CustodyAccount {
 
 /// Sets the payout account of `sp`, and the province's custody account if it has none. Returns the last response, or `None`
 /// under rules that keep no accounts.
-pub(crate) async fn enter(caller: &Caller, nodes: &[String], sp: &str) -> Result<Option<Answer>, Failure> {
+pub(crate) async fn enter(caller: &Client, nodes: &[String], sp: &str) -> Result<Option<Response>, Failure> {
     const POLICY: &str = "/v1/accounting-policy";
     let account = json!({ "bank": BANK, "number": number_of(sp) });
     let mut response = change(caller, nodes, &format!("/v1/sps/{sp}/payout-account"), account).await?;
-    if response.is_done() && caller.get(nodes, POLICY).await?.body["custody_account"]["name"] == "" {
+    if response.is_success() && caller.get(nodes, POLICY).await?.body["custody_account"]["name"] == "" {
         response = change(caller, nodes, POLICY, json!({ "custody_account": custody_account() })).await?;
     }
     Ok(Some(response).filter(|response| response.code() != "not_yet"))
 }
 
 /// Requests a change as one staff user and approves it as another.
-async fn change(caller: &Caller, nodes: &[String], path: &str, body: Value) -> Result<Answer, Failure> {
-    let requested = caller.replace(nodes, path, &body).await?;
-    if !requested.is_done() {
+async fn change(caller: &Client, nodes: &[String], path: &str, body: Value) -> Result<Response, Failure> {
+    let requested = caller.put(nodes, path, &body).await?;
+    if !requested.is_success() {
         return Ok(requested);
     }
     let approval = json!({ "decision": "approve" });
-    caller.post(nodes, &format!("{path}/approval"), &approval).await
+    Ok(caller.post(nodes, &format!("{path}/approval"), &approval).await?)
 }

@@ -5,10 +5,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use mpss_api::development;
+use mpss_api_types::{Client, Request, Response, fen, yuan};
 use mpss_domain::{Msisdn, ProvinceId};
 use serde_json::{Value, json};
 
-use super::caller::{Answer, Caller, fen, yuan};
 use super::cast::{Cast, PASSWORD, Person};
 use super::nation::Nation;
 use crate::command_line::{Failure, Paint, Printer, pad, wrap};
@@ -137,7 +138,7 @@ pub(crate) struct Stage<'p> {
     /// The nodes and simulators.
     pub(crate) nation: Nation,
     /// The HTTP client.
-    pub(crate) caller: Caller,
+    pub(crate) caller: Client,
     /// Subscribers of the day.
     pub(crate) cast: Cast,
     /// Accounts by number.
@@ -156,7 +157,7 @@ impl<'p> Stage<'p> {
     pub(crate) fn new(mut nation: Nation, printer: &'p mut Printer) -> Result<Self, Failure> {
         let day = nation.begin_day()?;
         // Keys are remembered for days, so those of a former day must not come again.
-        let caller = Caller::new(format!("demo-{}-{day}", std::process::id()))?;
+        let caller = development::client(format!("demo-{}-{day}", std::process::id()));
         Ok(Self {
             nation,
             caller,
@@ -248,21 +249,21 @@ impl<'p> Stage<'p> {
     }
 
     /// An answer that must be a success; told when it is not.
-    pub(crate) fn must(&mut self, who: &str, what: &str, answer: Answer) -> Option<Answer> {
-        if answer.is_done() {
+    pub(crate) fn must(&mut self, who: &str, what: &str, answer: Response) -> Option<Response> {
+        if answer.is_success() {
             return Some(answer);
         }
-        self.bad(who, format!("{what}: {}", answer.told()));
+        self.bad(who, format!("{what}: {answer}"));
         None
     }
 
     /// An answer that must be this refusal, told either way.
-    pub(crate) fn refused(&mut self, who: &str, what: &str, code: &str, answer: &Answer) {
+    pub(crate) fn refused(&mut self, who: &str, what: &str, code: &str, answer: &Response) {
         if (400..500).contains(&answer.status) && answer.code() == code {
             let why = format!("{what} → refused: {code} {}", answer.text("detail_zh"));
-            self.good(who, &why, None, answer.took);
+            self.good(who, &why, None, answer.elapsed);
         } else {
-            self.bad(who, format!("{what}: must be refused as {code}, and is {}", answer.told()));
+            self.bad(who, format!("{what}: must be refused as {code}, and is {answer}"));
         }
     }
 
@@ -287,7 +288,7 @@ impl<'p> Stage<'p> {
         let limits = (answer.text("per_payment_limit").to_owned(), answer.text("daily_limit").to_owned());
         let body = json!({ "method": "cash", "amount": yuan(cash) });
         let topped = self.caller.post(&doors, &format!("/v1/accounts/{account}/top-ups"), &body).await?;
-        let took = answer.took + topped.took;
+        let took = answer.elapsed + topped.elapsed;
         if self.must(&who, "tops up", topped).is_some() {
             self.moved(person.msisdn, cash, 1);
             let what = format!("opens an account (limits {} / {}), tops up at an agent", limits.0, limits.1);
@@ -297,23 +298,26 @@ impl<'p> Stage<'p> {
     }
 
     /// Signs a subscriber in and returns a client with the session.
-    pub(crate) async fn session_of(&self, person: &Person) -> Result<Caller, Failure> {
+    pub(crate) async fn session_of(&self, person: &Person) -> Result<Client, Failure> {
         let body = json!({ "msisdn": person.msisdn.to_string(), "payment_password": PASSWORD });
         let session = self.caller.post(&self.doors(person.home), "/v1/sessions", &body).await?;
-        if !session.is_done() {
-            return Err(Failure::check(format!("{} cannot sign in: {}", person.name, session.told())));
+        if !session.is_success() {
+            return Err(Failure::check(format!("{} cannot sign in: {session}", person.name)));
         }
         Ok(self.caller.with_token(session.text("token")))
     }
 
     /// Tries a purchase.
-    pub(crate) async fn tries(&self, msisdn: Msisdn, purchase: Purchase<'_>) -> Result<Answer, Failure> {
-        self.caller.post(&self.doors(purchase.place()), "/v1/orders", &purchase.body(msisdn)).await
+    pub(crate) async fn tries(&self, msisdn: Msisdn, purchase: Purchase<'_>) -> Result<Response, Failure> {
+        Ok(self.caller.post(&self.doors(purchase.place()), "/v1/orders", &purchase.body(msisdn)).await?)
     }
 
     /// An order in its final status.
-    pub(crate) async fn settled(&self, order: &Bought) -> Result<Answer, Failure> {
-        self.caller.order(&self.doors(order.place), &order.id, FINAL_WAIT_S).await
+    pub(crate) async fn settled(&self, order: &Bought) -> Result<Response, Failure> {
+        Ok(self
+            .caller
+            .send(&self.doors(order.place), &Request::get(format!("/v1/orders/{}", order.id)).wait(FINAL_WAIT_S))
+            .await?)
     }
 
     /// A purchase that must be paid and delivered.
@@ -335,13 +339,13 @@ impl<'p> Stage<'p> {
         self.orders.push(order.clone());
         self.moved(person.msisdn, -purchase.cost_here(), 1);
         let settled = self.settled(&order).await?;
-        let took = answer.took + settled.took;
+        let took = answer.elapsed + settled.elapsed;
         if settled.text("status") != status {
-            self.bad(&who, format!("{what}: must be {status}, and is {}", settled.told()));
+            self.bad(&who, format!("{what}: must be {status}, and is {settled}"));
             return Ok(Some(order));
         }
         if fen(settled.text("amount")) != Some(purchase.cost()) {
-            self.bad(&who, format!("{what}: must cost {}: {}", yuan(purchase.cost()), settled.told()));
+            self.bad(&who, format!("{what}: must cost {}: {settled}", yuan(purchase.cost())));
         }
         if status == "reversed" {
             self.moved(person.msisdn, purchase.cost_here(), 1);

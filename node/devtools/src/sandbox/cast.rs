@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use mpss_api_types::{Client, Response};
 use mpss_domain::ProvinceId;
 use mpss_routing::{national_plan, subscribers_of};
 use serde_json::{Value, json};
 
 use crate::command_line::Failure;
+use crate::demo::payout_account;
 use crate::demo::place::pepper;
-use crate::demo::{Answer, Caller, payout_account};
 
 /// Everybody's payment password.
 pub(super) const PASSWORD: &str = "482913";
@@ -56,7 +57,7 @@ impl Cast {
 }
 
 /// Has everybody come to the province at `nodes`; the sandbox itself is at `url`.
-pub(super) async fn play_in(caller: &Caller, nodes: &[String], url: &str) -> Result<Cast, Failure> {
+pub(super) async fn play_in(caller: &Client, nodes: &[String], url: &str) -> Result<Cast, Failure> {
     let done = async |path: &str, body: Value| must(path, caller.post(nodes, path, &body).await?);
     let sp = json!({ "name": "沙箱商户", "notice_url": format!("{url}{NOTICES_PATH}") });
     let sp = done("/v1/sps", sp).await?.text("sp_id").to_owned();
@@ -96,6 +97,6 @@ pub(super) async fn play_in(caller: &Caller, nodes: &[String], url: &str) -> Res
     Ok(Cast { sp, key_id, secret, product, subscribers, platform_keys })
 }
 
-fn must(what: &str, answer: Answer) -> Result<Answer, Failure> {
-    if answer.is_done() { Ok(answer) } else { Err(Failure::start(format!("{what}: {}", answer.told()))) }
+fn must(what: &str, answer: Response) -> Result<Response, Failure> {
+    if answer.is_success() { Ok(answer) } else { Err(Failure::start(format!("{what}: {answer}"))) }
 }

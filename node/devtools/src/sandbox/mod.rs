@@ -16,6 +16,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::routing::{get, post, put};
 use axum::{Json, Router};
+use mpss_api::development;
 use mpss_simulators::manner::Temper;
 use mpss_simulators::sms::SmsSimulator;
 use parking_lot::Mutex;
@@ -25,7 +26,6 @@ use tokio::sync::{mpsc, watch};
 
 use crate::command_line::stop_signal::StopSignal;
 use crate::command_line::{Failure, Printer, SandboxArguments, client_runtime, ready_file};
-use crate::demo::Caller;
 use crate::demo::nation::Nation;
 use crate::demo::place::{Folder, Map};
 
@@ -97,7 +97,7 @@ async fn serve(arguments: &SandboxArguments, folder: &Path, printer: &mut Printe
         nation = Nation::start(folder, map, &sms, &lines, arguments.starts_at, |_| {}) => nation?,
         signal = stop.wait() => return Err(Failure::start(format!("{signal} before it was ready"))),
     };
-    let caller = Caller::new("sandbox")?;
+    let caller = development::client("sandbox");
     let nodes = nation.map().urls(cast::home());
     let notice_url =
         arguments.notice_url.clone().unwrap_or_else(|| format!("{}/sps/sandbox/notices", nation.map().sp_url()));

@@ -2,11 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
+use mpss_api_types::Request;
 use mpss_config::Settings;
 use mpss_domain::ProvinceId;
 use mpss_tls::folder::{Folder, read, write};
 use mpss_tls::{Answer, Certificate, ClientKind, ProvinceKey};
-use reqwest::Method;
 
 use super::{describe, now};
 use crate::command_line::arguments::ClientArguments;
@@ -75,7 +75,7 @@ pub(super) fn install_everywhere(
 ) -> Result<(), Failure> {
     let (body, mut done) = (serde_json::json!({ "answer": answer.to_pem(), "key": key }), 0);
     for (number, url) in &group.nodes {
-        match group.ask(url, Method::PUT, "/v1/cluster/ca", Some(&body)) {
+        match group.send(url, &Request::put("/v1/cluster/ca", &body)) {
             Ok(_) => done += 1,
             Err(why) => printer.line(format!("✗ node {number}: {why}")),
         }

@@ -4,11 +4,11 @@ use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
 use jiff::Timestamp;
+use mpss_api_types::{Client, Request, fen};
 use mpss_domain::{OrderId, ProvinceId};
 use serde_json::Value;
 
 use super::items::Posting;
-use crate::command_line::caller::{Caller, fen};
 use crate::command_line::{Books, Failure};
 
 /// Pause while a node's journal is behind its books, and how long it may stand still.
@@ -17,7 +17,7 @@ const STILL_MAX: Duration = Duration::from_secs(30);
 
 /// A reader of one province's journal.
 pub(super) struct Journal {
-    caller: Caller,
+    caller: Client,
     urls: Vec<String>,
     /// The trial balance when reading began.
     pub(super) books: Books,
@@ -26,21 +26,20 @@ pub(super) struct Journal {
 }
 
 /// The body of a successful answer.
-pub(super) async fn get(caller: &Caller, urls: &[String], path: &str) -> Result<Value, Failure> {
-    let answer = caller.get(urls, path).await?;
-    if answer.is_done() { Ok(answer.body) } else { Err(Failure::check(format!("GET {path}: {}", answer.told()))) }
+pub(super) async fn get(caller: &Client, urls: &[String], path: &str) -> Result<Value, Failure> {
+    Ok(caller.call(urls, &Request::get(path)).await?)
 }
 
 pub(super) fn not_understood(what: &str) -> Failure {
     Failure::check(format!("the node's {what} cannot be read"))
 }
 
-async fn books(caller: &Caller, urls: &[String]) -> Result<Books, Failure> {
+async fn books(caller: &Client, urls: &[String]) -> Result<Books, Failure> {
     Books::read(&get(caller, urls, "/v1/trial-balance").await?).ok_or_else(|| not_understood("trial balance"))
 }
 
 impl Journal {
-    pub(super) async fn open(caller: &Caller, urls: Vec<String>, from: Timestamp) -> Result<Self, Failure> {
+    pub(super) async fn open(caller: &Client, urls: Vec<String>, from: Timestamp) -> Result<Self, Failure> {
         Ok(Self { books: books(caller, &urls).await?, caller: caller.clone(), urls, from, cursor: None })
     }
 
@@ -74,7 +73,7 @@ impl Journal {
     /// The status of an order in whichever province serves it, or the code of the refusal.
     pub(super) async fn status_of(&self, order: OrderId) -> Result<String, Failure> {
         let answer = self.caller.get(&self.urls, &format!("/v1/orders/{order}")).await?;
-        Ok(if answer.is_done() { answer.text("status") } else { answer.code() }.to_owned())
+        Ok(if answer.is_success() { answer.text("status") } else { answer.code() }.to_owned())
     }
 
     /// Gives the next cursor, and the log entry that is reached.

@@ -8,12 +8,12 @@ use std::time::Duration;
 
 use indicatif::ProgressBar;
 use jiff::{SignedDuration, Timestamp};
+use mpss_api_types::yuan;
 use mpss_domain::{OrderId, ProvinceId};
 use serde_json::Value;
 
 use super::arguments::ClearingArguments;
 use super::{Align, Failure, Printer, Table};
-use crate::command_line::caller::yuan;
 use items::{Items, Side};
 use journal::Journal;
 

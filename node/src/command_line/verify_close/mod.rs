@@ -6,12 +6,12 @@ mod tests;
 
 use std::path::Path;
 
+use mpss_api_types::yuan;
 use mpss_secrets::certificate::PublicKey;
 use serde_json::Value;
 
 use super::arguments::VerifyCloseArguments;
 use super::{Failure, Printer};
-use crate::command_line::caller::yuan;
 use closed_day::ClosedDay;
 
 /// Prints one line for each file, and fails when any is not as it must be.

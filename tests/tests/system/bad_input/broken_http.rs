@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use super::raw_http::Connection;
 use futures::future::join_all;
-use mpss_tests::client::Ask;
+use mpss_api_types::Request;
 use mpss_tests::seeded::Seeded;
 use mpss_tests::trade::Trade;
 
@@ -17,7 +17,7 @@ pub(crate) async fn broken_http(trade: Trade<'_>) {
     let node = &country.nodes_of("44")[0];
     let pid = node.process.pid();
     let mut seeded = Seeded::from_environment();
-    let books = trade.must("44", &Ask::get("/v1/trial-balance".into())).await.body["accounts"].clone();
+    let books = trade.must("44", &Request::get("/v1/trial-balance")).await.body["accounts"].clone();
     let order = "POST /v1/orders HTTP/1.1\r\nhost: n\r\nidempotency-key: h\r\ncontent-type: application/json\r\n";
     let many: String = (0..2_000).fold(String::new(), |mut text, number| {
         write!(text, "x-{number}: y\r\n").expect("a string");
@@ -90,7 +90,7 @@ pub(crate) async fn broken_http(trade: Trade<'_>) {
         assert_eq!(answer.status, if number % 2 == 0 { 200 } else { 404 }, "in order");
     }
     slow(node.public, order).await;
-    let after = trade.must("44", &Ask::get("/v1/trial-balance".into())).await.body["accounts"].clone();
+    let after = trade.must("44", &Request::get("/v1/trial-balance")).await.body["accounts"].clone();
     assert_eq!(after, books, "something moved");
     assert!(node.process.runs() && node.process.pid() == pid, "the node ended");
     assert!(!node.process.log().contains("panicked"), "a panic:\n{}", node.process.log_tail());

@@ -1,6 +1,6 @@
 //! Test data that the requests refer to, and the check that none of it moved.
 
-use mpss_tests::client::Ask;
+use mpss_api_types::Request;
 use mpss_tests::fixture::TIMEOUT;
 use mpss_tests::number_table;
 use mpss_tests::seeded::Seeded;
@@ -45,7 +45,7 @@ pub(crate) async fn everything(trade: Trade<'_>, place: &Place) -> Value {
         format!("/v1/orders/{}", place.order),
         format!("/v1/catalogue?msisdn={}", place.buyer),
     ] {
-        let mut body = trade.must("44", &Ask::get(path)).await.body;
+        let mut body = trade.must("44", &Request::get(path)).await.body;
         forget_position(&mut body);
         seen.push(body);
     }

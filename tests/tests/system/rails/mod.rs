@@ -31,7 +31,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use futures::StreamExt;
-use mpss_tests::client::yuan;
+use mpss_api_types::yuan;
 use mpss_tests::country::{NATIONAL, Node};
 use mpss_tests::fixture::{LOST_PAYMENT_TIMEOUT_MS, PAYMENT_TIMEOUT_MS, TIMEOUT, plan, with_country};
 use mpss_tests::rail_table::{Account, CellKey, Flow, Outcome, cells_of};

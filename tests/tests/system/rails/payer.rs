@@ -1,8 +1,6 @@
 //! Subscribers with one account each, and what is in it as the system that holds the money says.
 
-use std::time::UNIX_EPOCH;
-
-use mpss_tests::client::{Ask, yuan};
+use mpss_api_types::{Request, yuan};
 use mpss_tests::fixture::TIMEOUT;
 use mpss_tests::outside::{Contents, DOOR_KEY, Purse};
 use mpss_tests::patience;
@@ -105,7 +103,7 @@ impl Payer {
 
     /// No order uses the account any more.
     pub(crate) async fn has_nothing_open(&self, trade: Trade<'_>) -> Result<(), String> {
-        let body = trade.must(self.home, &Ask::get(format!("/v1/accounts/{}", self.account))).await.body;
+        let body = trade.must(self.home, &Request::get(format!("/v1/accounts/{}", self.account))).await.body;
         if body["open_orders"] == 0 { Ok(()) } else { Err(format!("{}: open orders in {body}", self.msisdn)) }
     }
 
@@ -120,7 +118,10 @@ impl Payer {
 /// Opens an account whose money is outside; its id.
 async fn open_outside(trade: Trade<'_>, home: &str, msisdn: &str, kind: &str) -> String {
     let body = json!({ "msisdn": msisdn, "kind": kind, "payment_password": PASSWORD });
-    trade.must(home, &Ask::post("/v1/accounts", format!("open-{msisdn}"), body)).await.text("account_id")
+    trade
+        .must(home, &Request::post("/v1/accounts", body).with_key(format!("open-{msisdn}")))
+        .await
+        .expect_text("account_id")
 }
 
 /// Has a card bound from the bank's side and confirmed with the code of the text (product §5, 6.1.2).
@@ -131,10 +132,7 @@ async fn bind(trade: Trade<'_>, home: &str, msisdn: &str, mode: &str) -> (String
         "msisdn": msisdn, "bank": "01020000", "card_token": token, "card_last_four": &token[15..], "mode": mode,
         "holder_checked": true,
     });
-    let now = UNIX_EPOCH.elapsed().expect("after 1970").as_millis().try_into().expect("a time");
-    let signature =
-        mpss_secrets::shared_key_signature::signed(&DOOR_KEY, now, "POST", PATH, body.to_string().as_bytes());
-    let ask = Ask::post(PATH, format!("bind-{msisdn}"), body).header("mpss-signature", signature);
+    let ask = Request::post(PATH, body).with_key(format!("bind-{msisdn}")).signed(&DOOR_KEY);
     trade.must(home, &ask).await;
     let code = patience::until(&format!("{msisdn} is sent a code"), TIMEOUT, async || {
         let texts = trade.country.texts_of(msisdn).await.to_string();
@@ -143,6 +141,7 @@ async fn bind(trade: Trade<'_>, home: &str, msisdn: &str, mode: &str) -> (String
     })
     .await;
     let body = json!({ "msisdn": msisdn, "code": code, "payment_password": PASSWORD });
-    let opened = trade.must(home, &Ask::post("/v1/bindings/confirm", format!("confirm-{msisdn}"), body)).await;
-    (opened.text("account_id"), Some(Purse::Card(token)))
+    let opened =
+        trade.must(home, &Request::post("/v1/bindings/confirm", body).with_key(format!("confirm-{msisdn}"))).await;
+    (opened.expect_text("account_id"), Some(Purse::Card(token)))
 }

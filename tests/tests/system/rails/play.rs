@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use mpss_tests::client::Answer;
+use mpss_api_types::Response;
 use mpss_tests::patience::{self, Pause};
 use mpss_tests::rail_table::{Case, Flow, Operation, Outcome, PRICE, cost};
 use mpss_tests::trade::Trade;
@@ -202,7 +202,7 @@ async fn goods(trade: Trade<'_>, cell: &Cell, order: &str) -> Result<GoodsSeen, 
 }
 
 /// An answer nobody expected.
-pub(crate) fn told(answer: &Answer) -> String {
+pub(crate) fn told(answer: &Response) -> String {
     format!("{} {}", answer.status, answer.body)
 }
 

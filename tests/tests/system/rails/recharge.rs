@@ -1,7 +1,7 @@
 //! Top-ups by recharge card (product §2): the card is set aside at the recharge platform and then used, once, and one
 //! account gets what it is worth.
 
-use mpss_tests::client::Ask;
+use mpss_api_types::Request;
 use mpss_tests::rail_table::{Outcome, PRICE};
 use mpss_tests::trade::{Trade, province_of};
 use serde_json::json;
@@ -44,10 +44,11 @@ pub(crate) async fn top_up(trade: Trade<'_>, cell: &Cell) -> Result<Taken, Strin
 
 async fn ask(trade: Trade<'_>, cell: &Cell, payer: &Payer) -> Result<Taken, String> {
     let body = json!({ "method": "recharge_card", "card_pin": cell.payer.pin() });
-    let ask = Ask::post(format!("/v1/accounts/{}/top-ups", payer.account), format!("card-{}", payer.msisdn), body);
+    let ask = Request::post(format!("/v1/accounts/{}/top-ups", payer.account), body)
+        .with_key(format!("card-{}", payer.msisdn));
     let answer = trade.ask(payer.home, &ask).await?;
     match answer.status {
-        202 => Ok(Taken::Order(answer.text("top_up_id"))),
+        202 => Ok(Taken::Order(answer.expect_text("top_up_id"))),
         422 => Ok(Taken::Refused(format!("refused: {}", answer.code()))),
         _ => Err(told(&answer)),
     }
@@ -62,7 +63,7 @@ pub(crate) async fn look(trade: Trade<'_>, order: &str, wait_s: u32) -> Result<S
             statuses.push(id.to_owned());
             continue;
         }
-        let ask = Ask::get(format!("/v1/top-ups/{id}")).header("prefer", format!("wait={wait_s}"));
+        let ask = Request::get(format!("/v1/top-ups/{id}")).wait(wait_s);
         let body = trade.ask(province_of(id), &ask).await?.body;
         let status = body["status"].as_str().unwrap_or_default();
         seen.rests &= matches!(status, "credited" | "refused");
@@ -90,9 +91,9 @@ pub(crate) async fn goods(trade: Trade<'_>, cell: &Cell) -> GoodsSeen {
 /// Writes down whom it was credited to, as the top-ups say.
 pub(crate) async fn note(trade: Trade<'_>, order: &str) {
     for id in order.split(AND).filter(|id| !id.starts_with("refused")) {
-        let body = trade.must(province_of(id), &Ask::get(format!("/v1/top-ups/{id}"))).await;
-        if body.text("status") == "credited" {
-            trade.record.note_recharged(&body.text("msisdn"), body.fen("amount"));
+        let body = trade.must(province_of(id), &Request::get(format!("/v1/top-ups/{id}"))).await;
+        if body.expect_text("status") == "credited" {
+            trade.record.note_recharged(&body.expect_text("msisdn"), body.expect_fen("amount"));
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mpss_tests::client::fen;
+use mpss_api_types::expect_fen;
 use mpss_tests::rail_table::{Flow, Operation, PRICE, REFUND, Sp};
 use mpss_tests::trade::{Errand, Goods, Kind, Trade, is_final, purchase};
 use serde_json::{Value, json};
@@ -62,9 +62,8 @@ pub(crate) async fn buy(trade: Trade<'_>, shop: &Shop, cell: &Cell) -> Result<Ta
     let sp = cell.outcome.sp();
     let location = (cell.flow == Flow::Roaming).then_some("44");
     let product = &shop.products[&(cell.flow, sp)];
-    let mut ask = purchase(&cell.key("buy"), &cell.payer.msisdn, product, location);
-    let body = ask.body.as_mut().expect("a purchase has a body");
-    body["account_kind"] = cell.account.kind().into();
+    let ask = purchase(&cell.key("buy"), &cell.payer.msisdn, product, location)
+        .with_field("account_kind", cell.account.kind());
     let sp_accepts = matches!(sp, Sp::Accepts | Sp::Waiting);
     let answer = trade.run(cell.flow.serving(), Errand { ask, kind: Kind::Purchase { sp_accepts } }).await?;
     if let Some(order) = answer.body["order_id"].as_str() {
@@ -86,7 +85,7 @@ pub(crate) async fn give_back(trade: Trade<'_>, cell: &Cell, order: &str) -> Res
 /// An order as it is now, or soon: it is waited for so long to be final, in seconds.
 pub(crate) async fn look(trade: Trade<'_>, cell: &Cell, order: &str, wait_s: u32) -> Result<Seen, String> {
     let body = trade.order(cell.flow.serving(), order, wait_s).await?.body;
-    let pending = body["refund_pending"].as_str().is_some_and(|pending| fen(pending) > 0);
+    let pending = body["refund_pending"].as_str().is_some_and(|pending| expect_fen(pending) > 0);
     let rests = is_final(body["status"].as_str().unwrap_or_default()) && !pending;
     Ok(Seen { status: status_of(&body), rests, calls: calls_of(&body) })
 }

@@ -1,11 +1,11 @@
 //! Applications with rules of their own: a bill is paid once, a card is shown to its buyer, a code opens a gate
 //! once, a ticket lets one in.
 
+use mpss_api_types::{Response, fen, yuan};
 use serde_json::{Value, json};
 
 use super::Shelf;
 use crate::command_line::Failure;
-use crate::demo::caller::{Answer, fen, yuan};
 use crate::demo::cast::PASSWORD;
 use crate::demo::stage::{Bought, Purchase, Stage};
 
@@ -22,11 +22,11 @@ pub(super) async fn bill(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Fai
     let asked = stage.caller.get(&doors, &path).await?;
     let Some(asked) = stage.must(&who, "asks what a bill comes to", asked) else { return Ok(()) };
     if (asked.text("status"), fen(asked.text("amount"))) != ("due", Some(BILL_FEN)) {
-        stage.bad(&who, format!("bill {number} must be due with {}: {}", yuan(BILL_FEN), asked.told()));
+        stage.bad(&who, format!("bill {number} must be due with {}: {asked}", yuan(BILL_FEN)));
         return Ok(());
     }
     let what = format!("asks for bill {number}: {} due, of {}", asked.text("amount"), asked.text("payer"));
-    stage.good(&who, &what, None, asked.took);
+    stage.good(&who, &what, None, asked.elapsed);
     let paying = Purchase::of(&shelf.power, 1);
     stage.may_not_buy(&local, paying.bill(&number, BILL_FEN - 1), "price_changed").await?;
     stage.buys(&local, paying.bill(&number, BILL_FEN)).await?;
@@ -46,7 +46,7 @@ pub(super) async fn cards(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Fa
     let loaded = stage.caller.post(&doors, &format!("/v1/products/{}/cards", shelf.game_card.id), &batch).await?;
     let Some(loaded) = stage.must("游戏世界", "loads cards", loaded) else { return Ok(()) };
     let results: Vec<&str> = list(&loaded.body["results"]).filter_map(|line| line["result"].as_str()).collect();
-    stage.good("游戏世界", &format!("loads a batch of PIN cards: {}", results.join(", ")), None, loaded.took);
+    stage.good("游戏世界", &format!("loads a batch of PIN cards: {}", results.join(", ")), None, loaded.elapsed);
 
     let Some(order) = stage.buys(&local, Purchase::of(&shelf.game_card, 1)).await? else { return Ok(()) };
     stage.may_not_buy(&other, Purchase::of(&shelf.game_card, 1), "out_of_stock").await?;
@@ -63,9 +63,9 @@ pub(super) async fn cards(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Fa
     let pin = first.body["cards"][0]["pin"].as_str().unwrap_or_default();
     if pin == "730955118842907716" && first.body["cards"] == again.body["cards"] {
         let what = format!("sees the card: PIN {}…; looks again: the same card", &pin[..6]);
-        stage.good(&who, &what, None, first.took + again.took);
+        stage.good(&who, &what, None, first.elapsed + again.elapsed);
     } else {
-        stage.bad(&who, format!("must see the card twice: {} {}", first.told(), again.told()));
+        stage.bad(&who, format!("must see the card twice: {first} {again}"));
     }
     let reason = json!({ "reason": "changed my mind" });
     let answer = stage.caller.post(&doors, &format!("/v1/orders/{}/reversal", order.id), &reason).await?;
@@ -87,7 +87,7 @@ pub(super) async fn gate(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Fai
     let code = issued.text("payment_code").to_owned();
     let what =
         format!("asks for a payment code: {}…, pays once, at most {}", code.get(..4).unwrap_or(""), yuan(AT_MOST));
-    stage.good(&who, &what, None, issued.took);
+    stage.good(&who, &what, None, issued.elapsed);
     let (id, title, price) = (&shelf.metro.id, shelf.metro.title, shelf.metro.price);
     let asks = |quantity: u32| json!({ "product_id": id, "quantity": quantity, "payment_code": code });
     let path = "/v1/pay-per-use/orders";
@@ -101,9 +101,9 @@ pub(super) async fn gate(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Fai
     let settled = stage.settled(&order).await?;
     if (settled.text("status"), fen(settled.text("amount"))) == ("delivered", Some(price)) {
         let what = format!("reads the code, asks for {title}: paid by {}, opens", local.name);
-        stage.good(GATE, &what, Some(-price), taken.took + settled.took);
+        stage.good(GATE, &what, Some(-price), taken.elapsed + settled.elapsed);
     } else {
-        stage.bad(GATE, format!("must be paid {} and open: {}", yuan(price), settled.told()));
+        stage.bad(GATE, format!("must be paid {} and open: {settled}", yuan(price)));
     }
     let again = stage.caller.post(&doors, path, &asks(1)).await?;
     stage.refused(GATE, "reads the code again", "payment_code_used", &again);
@@ -122,23 +122,23 @@ pub(super) async fn tickets(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), 
     let codes: Vec<String> =
         list(&shown.body["tickets"]).filter_map(|ticket| ticket["code"].as_str()).map(str::to_owned).collect();
     let [first, second] = codes.as_slice() else {
-        stage.bad(&who, format!("must have two tickets: {}", shown.told()));
+        stage.bad(&who, format!("must have two tickets: {shown}"));
         return Ok(());
     };
-    stage.good(&who, &format!("has two tickets, the first {first}"), None, shown.took);
-    let gate = async |stage: &Stage<'_>, code: &str| -> Result<Answer, Failure> {
-        stage.caller.post(&doors, "/v1/tickets/check", &json!({ "code": code })).await
+    stage.good(&who, &format!("has two tickets, the first {first}"), None, shown.elapsed);
+    let gate = async |stage: &Stage<'_>, code: &str| -> Result<Response, Failure> {
+        Ok(stage.caller.post(&doors, "/v1/tickets/check", &json!({ "code": code })).await?)
     };
     let checked = gate(stage, first).await?;
     let Some(checked) = stage.must("剧院门口", "checks the first ticket", checked) else { return Ok(()) };
     let what = format!("checks it: {}, ticket {}, let in", checked.text("title"), checked.body["place"]);
-    stage.good("剧院门口", &what, None, checked.took);
+    stage.good("剧院门口", &what, None, checked.elapsed);
     let again = gate(stage, first).await?;
     if again.text("checked_at") == checked.text("checked_at") {
         let what = format!("checks it again (first: {})", again.text("checked_at"));
         stage.refused("剧院门口", &what, "ticket_used", &again);
     } else {
-        stage.bad("剧院门口", format!("a second check must tell the time of the first: {}", again.told()));
+        stage.bad("剧院门口", format!("a second check must tell the time of the first: {again}"));
     }
     let mut forged = second.clone();
     let last = if forged.pop() == Some('7') { '8' } else { '7' };

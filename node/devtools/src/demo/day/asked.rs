@@ -2,12 +2,12 @@
 
 use std::time::{Duration, Instant};
 
+use mpss_api_types::{Response, yuan};
 use mpss_simulators::sms::code_in;
 use serde_json::{Value, json};
 
 use super::{Shelf, province};
 use crate::command_line::Failure;
-use crate::demo::caller::{Answer, yuan};
 use crate::demo::cast::Person;
 use crate::demo::nation::LOOK_PAUSE;
 use crate::demo::place::pepper;
@@ -41,7 +41,7 @@ async fn give_key(stage: &mut Stage<'_>, product: &Product) -> Result<bool, Fail
     let Some(set) = stage.must(NAME, "is given a key", set) else { return Ok(false) };
     let key = json!({ "key_id": set.text("signature_key_id"), "algorithm": "hmac-sha256", "secret": secret });
     let path = format!("/simulator/sps/{}/key", stage.of_day(SP));
-    let known = stage.caller.put(&stage.nation.map().sp_url(), &path, &key).await?;
+    let known = stage.caller.put(&[stage.nation.map().sp_url()], &path, &key).await?;
     Ok(stage.must(NAME, "knows its key", known).is_some())
 }
 
@@ -76,7 +76,7 @@ async fn charge(stage: &mut Stage<'_>, product: &Product, rider: &Person, word: 
     let (becomes, moved) = if word == 'Y' { ("delivered", -product.price) } else { ("declined", 0) };
     let settled = settled(stage, &order, becomes).await?;
     if settled.text("status") != becomes {
-        stage.bad(&who, format!("answers {word}: must be {becomes}, and is {}", settled.told()));
+        stage.bad(&who, format!("answers {word}: must be {becomes}, and is {settled}"));
         return Ok(());
     }
     // Asked, and told what came of it.
@@ -112,7 +112,7 @@ async fn next_code(stage: &Stage<'_>, rider: &Person, before: Option<String>) ->
 }
 
 /// The order once it is so, or as it is when that takes too long.
-async fn settled(stage: &Stage<'_>, order: &Bought, status: &str) -> Result<Answer, Failure> {
+async fn settled(stage: &Stage<'_>, order: &Bought, status: &str) -> Result<Response, Failure> {
     let end = Instant::now() + PATIENCE;
     loop {
         let now = stage.settled(order).await?;

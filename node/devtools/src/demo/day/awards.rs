@@ -1,10 +1,10 @@
 //! A bet wins: the prize comes out of the SP's pool, once.
 
+use mpss_api_types::yuan;
 use serde_json::json;
 
 use super::Shelf;
 use crate::command_line::Failure;
-use crate::demo::caller::yuan;
 use crate::demo::stage::{Purchase, Stage};
 
 const POOL: i128 = 100_000;
@@ -27,17 +27,17 @@ pub(super) async fn play(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Fai
     let body = json!({ "amount": yuan(POOL), "direction": "in" });
     let funded = stage.caller.post(&doors, &pool, &body).await?;
     let Some(funded) = stage.must("南粤彩票", "funds its pool", funded) else { return Ok(()) };
-    stage.good("南粤彩票", &format!("pays {} into its prize pool", yuan(POOL)), None, funded.took);
+    stage.good("南粤彩票", &format!("pays {} into its prize pool", yuan(POOL)), None, funded.elapsed);
     let first = stage.caller.post(&doors, "/v1/awards", &award("D-1")).await?;
     let Some(first) = stage.must("南粤彩票", "awards the prize", first) else { return Ok(()) };
     stage.moved(local.msisdn, PRIZE, 1);
-    stage.good(&who, &format!("wins: prize {} of bet {}", yuan(PRIZE), bet.id), Some(PRIZE), first.took);
+    stage.good(&who, &format!("wins: prize {} of bet {}", yuan(PRIZE), bet.id), Some(PRIZE), first.elapsed);
     let again = stage.caller.post(&doors, "/v1/awards", &award("D-1")).await?;
     let Some(again) = stage.must("南粤彩票", "awards it again", again) else { return Ok(()) };
     if again.text("award_id") == first.text("award_id") {
-        stage.good("南粤彩票", "sends the same award again: the same award, paid once", None, again.took);
+        stage.good("南粤彩票", "sends the same award again: the same award, paid once", None, again.elapsed);
     } else {
-        stage.bad("南粤彩票", format!("the same award must not be another one: {}", again.told()));
+        stage.bad("南粤彩票", format!("the same award must not be another one: {again}"));
     }
     let other = stage.caller.post(&doors, "/v1/awards", &award("D-2")).await?;
     stage.refused("南粤彩票", "awards the bet under another number", "already_awarded", &other);

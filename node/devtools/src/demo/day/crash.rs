@@ -7,11 +7,11 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use futures::stream::{FuturesUnordered, StreamExt};
+use mpss_api_types::{Client, Response};
 use tokio::sync::watch;
 
 use super::{Shelf, province};
 use crate::command_line::Failure;
-use crate::demo::caller::{Answer, Caller};
 use crate::demo::cast::Person;
 use crate::demo::nation::{LOOK_MAX, LOOK_PAUSE};
 use crate::demo::stage::{Bought, Purchase, Stage};
@@ -81,7 +81,7 @@ pub(super) async fn leader_killed(stage: &mut Stage<'_>, shelf: &Shelf) -> Resul
 
 /// Someone of the crowd.
 struct Buyer {
-    caller: Caller,
+    caller: Client,
     person: Person,
     doors: Vec<String>,
     body: serde_json::Value,
@@ -91,7 +91,7 @@ struct Buyer {
 
 impl Buyer {
     /// Buys again and again; each purchase has its own request id, kept over all tries.
-    async fn buys(mut self) -> Result<Vec<(Person, Answer)>, Failure> {
+    async fn buys(mut self) -> Result<Vec<(Person, Response)>, Failure> {
         let mut bought = Vec::new();
         for round in 0..ROUNDS {
             // Any node will do; each time another is asked first.
@@ -108,14 +108,14 @@ impl Buyer {
     }
 }
 
-fn told_of_the_stream(stage: &mut Stage<'_>, answers: &[(Person, Answer)]) {
+fn told_of_the_stream(stage: &mut Stage<'_>, answers: &[(Person, Response)]) {
     let buyers: BTreeSet<_> = answers.iter().map(|(person, _)| person.msisdn).collect();
-    let refused: Vec<_> = answers.iter().filter(|(_, answer)| !answer.is_done()).collect();
+    let refused: Vec<_> = answers.iter().filter(|(_, answer)| !answer.is_success()).collect();
     for (person, answer) in &refused {
-        stage.bad(&Stage::who(person), format!("buys 体彩大乐透: {}", answer.told()));
+        stage.bad(&Stage::who(person), format!("buys 体彩大乐透: {answer}"));
     }
-    let longest = answers.iter().map(|(_, answer)| answer.took).max().unwrap_or_default();
-    let retried = answers.iter().filter(|(_, answer)| answer.tries > 1).count();
+    let longest = answers.iter().map(|(_, answer)| answer.elapsed).max().unwrap_or_default();
+    let retried = answers.iter().filter(|(_, answer)| answer.attempts > 1).count();
     let what = format!(
         "{} purchases of {} buyers acknowledged, {retried} sent again; longest wait",
         answers.len() - refused.len(),
@@ -130,9 +130,9 @@ fn told_of_the_stream(stage: &mut Stage<'_>, answers: &[(Person, Answer)]) {
 async fn caught_up(stage: &mut Stage<'_>, restarted: &str, leader: &str) -> Result<(), Failure> {
     let give_up = Instant::now() + CATCH_UP_MAX;
     loop {
-        let position = async |url: &str| stage.caller.look(url, "/v1/trial-balance", LOOK_MAX).await;
+        let position = async |url: &str| stage.caller.probe(url, "/v1/trial-balance", LOOK_MAX).await;
         let (target, own) = (position(leader).await, position(restarted).await);
-        let index = |answer: &Answer| answer.body["log_index"].as_u64();
+        let index = |answer: &Response| answer.body["log_index"].as_u64();
         if let (Ok(target), Ok(own)) = (&target, &own)
             && index(own) >= index(target)
             && index(own).is_some()
@@ -150,12 +150,12 @@ async fn caught_up(stage: &mut Stage<'_>, restarted: &str, leader: &str) -> Resu
 async fn all_there_none_twice(
     stage: &mut Stage<'_>,
     shelf: &Shelf,
-    answers: &[(Person, Answer)],
+    answers: &[(Person, Response)],
 ) -> Result<(), Failure> {
     let begun = Instant::now();
     let place = shelf.lottery.place;
     let mut ids = BTreeSet::new();
-    for (person, answer) in answers.iter().filter(|(_, answer)| answer.is_done()) {
+    for (person, answer) in answers.iter().filter(|(_, answer)| answer.is_success()) {
         let id = answer.text("order_id").to_owned();
         stage.moved(person.msisdn, -shelf.lottery.price, 1);
         if !ids.insert(id.clone()) {
@@ -179,9 +179,9 @@ async fn all_there_none_twice(
         while let Some(looked) = looks.next().await {
             let (order, settled, seen) = looked?;
             if settled.text("status") != "delivered" {
-                missing.push(format!("order {} was acknowledged and is {}", order.id, settled.told()));
+                missing.push(format!("order {} was acknowledged and is {settled}", order.id));
             } else if seen.body["delivered"] != 1 {
-                missing.push(format!("order {} must be delivered once: {}", order.id, seen.told()));
+                missing.push(format!("order {} must be delivered once: {seen}", order.id));
             }
         }
     }

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use mpss_api_types::yuan;
 use mpss_domain::{BusinessDay, ProvinceId};
 use serde_json::{Value, json};
 
 use crate::command_line::{Failure, verify_close};
-use crate::demo::caller::yuan;
 use crate::demo::nation::{LOOK_PAUSE, provinces};
 use crate::demo::stage::Stage;
 
@@ -26,9 +26,10 @@ pub(crate) async fn play(stage: &mut Stage<'_>) -> Result<(), Failure> {
     };
     stage.scene("日终", "Day-end close: checked, netted, certified");
     let (begun, at) = (Instant::now(), json!({ "at": format!("{}T00:10:00+08:00", day.next()) }));
-    let moved = stage.caller.put(&stage.nation.simulators()["clock"], "/simulator/clock", &at).await?;
+    let moved =
+        stage.caller.put(std::slice::from_ref(&stage.nation.simulators()["clock"]), "/simulator/clock", &at).await?;
     let Some(moved) = stage.must("时钟", "moves past midnight", moved) else { return Ok(()) };
-    stage.good("时钟", &format!("moves past midnight: {day} is cut"), None, moved.took);
+    stage.good("时钟", &format!("moves past midnight: {day} is cut"), None, moved.elapsed);
 
     let days = closed(stage, day).await?;
     if days.values().any(|told| told["status"] != "certified") {

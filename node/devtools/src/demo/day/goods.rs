@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use mpss_api_types::yuan;
 use mpss_domain::ProvinceId;
 use serde_json::json;
 
 use super::{Shelf, province};
 use crate::command_line::Failure;
-use crate::demo::caller::yuan;
 use crate::demo::payout_account;
 use crate::demo::stage::{Product, Stage};
 
@@ -66,7 +66,7 @@ pub(super) async fn set_up(stage: &mut Stage<'_>) -> Result<Option<Shelf>, Failu
     let simulator = stage.nation.map().sp_url();
     for (sp, mode) in [("cinema", "refuses"), ("late-kitchen", "silent")] {
         let path = format!("/simulator/sps/{}", stage.of_day(sp));
-        let answer = stage.caller.put(&simulator, &path, &json!({ "mode": mode })).await?;
+        let answer = stage.caller.put(std::slice::from_ref(&simulator), &path, &json!({ "mode": mode })).await?;
         if stage.must(sp, "is set to misbehave", answer).is_none() {
             return Ok(None);
         }
@@ -82,7 +82,7 @@ async fn put_on_sale(stage: &mut Stage<'_>, offer: &Offer) -> Result<Option<Prod
     let mut took = Duration::ZERO;
     let body = json!({ "name": offer.sp_name, "notice_url": notice_url });
     let admitted = stage.caller.post(&doors, "/v1/sps", &body).await?;
-    took += admitted.took;
+    took += admitted.elapsed;
     let Some(admitted) = stage.must(offer.sp_name, "is admitted", admitted) else { return Ok(None) };
     let account = payout_account::enter(&stage.caller, &doors, admitted.text("sp_id")).await?;
     if account.is_some_and(|answer| stage.must(offer.sp_name, "names its bank account", answer).is_none()) {
@@ -93,7 +93,7 @@ async fn put_on_sale(stage: &mut Stage<'_>, offer: &Offer) -> Result<Option<Prod
         "price": yuan(offer.price), "delivery_deadline_ms": offer.delivery_deadline_ms,
     });
     let uploaded = stage.caller.post(&doors, "/v1/products", &body).await?;
-    took += uploaded.took;
+    took += uploaded.elapsed;
     let Some(uploaded) = stage.must(offer.sp_name, "uploads", uploaded) else { return Ok(None) };
     let id = uploaded.text("product_id").to_owned();
     let review = format!("/v1/products/{id}/review");
@@ -108,7 +108,7 @@ async fn put_on_sale(stage: &mut Stage<'_>, offer: &Offer) -> Result<Option<Prod
     ];
     for (path, body, what) in steps {
         let answer = stage.caller.post(&doors, &path, &body).await?;
-        took += answer.took;
+        took += answer.elapsed;
         if stage.must(offer.title, what, answer).is_none() {
             return Ok(None);
         }

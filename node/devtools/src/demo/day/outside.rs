@@ -2,11 +2,11 @@
 
 use std::time::{Duration, Instant};
 
+use mpss_api_types::{Request, Response, yuan};
 use serde_json::json;
 
 use super::{Shelf, province};
 use crate::command_line::Failure;
-use crate::demo::caller::{Answer, yuan};
 use crate::demo::cast::{PASSWORD, Person};
 use crate::demo::nation::LOOK_PAUSE;
 use crate::demo::stage::{Purchase, Stage};
@@ -34,7 +34,7 @@ pub(super) async fn phone_bill(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(
     };
     let Some(opened) = stage.must(&who, "opens a communication account", opened) else { return Ok(()) };
     stage.moved(local.msisdn, 0, 1);
-    stage.good(&who, "opens a communication account; the ISMP says the line is in service", None, opened.took);
+    stage.good(&who, "opens a communication account; the ISMP says the line is in service", None, opened.elapsed);
 
     let before = outside(stage, &local, "ismp", "credit_fen").await?;
     stage.buys(&local, Purchase::of(&shelf.lottery, 3).from("communication")).await?;
@@ -72,7 +72,7 @@ async fn bind(stage: &mut Stage<'_>, person: &Person, mode: &str, told: &str) ->
     let key: Vec<u8> = digits.chunks(2).map(|pair| digit(pair[0]) * 16 + digit(pair[1])).collect();
     let begun = Instant::now();
     let asked = loop {
-        let answer = stage.caller.post_signed(&key, &doors, PATH, &body).await?;
+        let answer = stage.caller.send(&doors, &Request::post(PATH, &body).signed(&key)).await?;
         if answer.code() != "not_yet" || begun.elapsed() > RULES_MAX {
             break answer;
         }
@@ -109,7 +109,7 @@ async fn code_of(stage: &mut Stage<'_>, person: &Person) -> Result<Option<String
             return Ok(code);
         }
         if begun.elapsed() > TEXT_MAX {
-            stage.bad(&Stage::who(person), format!("no text with a code came: {}", texts.told()));
+            stage.bad(&Stage::who(person), format!("no text with a code came: {texts}"));
             return Ok(None);
         }
         tokio::time::sleep(LOOK_PAUSE).await;
@@ -128,7 +128,7 @@ async fn outside(stage: &mut Stage<'_>, person: &Person, whose: &str, name: &str
         _ => format!("/simulator/bank/cards/{}", token_of(person)),
     };
     let url = stage.nation.simulators().get(whose).cloned().unwrap_or_default();
-    let answer: Answer = stage.caller.get(&[url], &path).await?;
+    let answer: Response = stage.caller.get(&[url], &path).await?;
     Ok(answer.body[name].as_i64().unwrap_or_default().into())
 }
 

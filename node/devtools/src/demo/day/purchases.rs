@@ -2,12 +2,12 @@
 
 use std::time::{Duration, Instant};
 
+use mpss_api_types::yuan;
 use mpss_domain::ProvinceId;
 use serde_json::json;
 
 use super::{Shelf, province};
 use crate::command_line::Failure;
-use crate::demo::caller::yuan;
 use crate::demo::cast::PASSWORD;
 use crate::demo::nation::LOOK_PAUSE;
 use crate::demo::stage::{Bought, Purchase, Stage};
@@ -63,7 +63,7 @@ pub(super) async fn transfer(stage: &mut Stage<'_>) -> Result<(), Failure> {
             break;
         }
         if begun.elapsed() > ARRIVAL_MAX || now.text("status") == "returned" {
-            stage.bad(&who, format!("sends money: it did not arrive: {}", now.told()));
+            stage.bad(&who, format!("sends money: it did not arrive: {now}"));
             return Ok(());
         }
         tokio::time::sleep(LOOK_PAUSE).await;
@@ -91,7 +91,7 @@ async fn visible_goods(stage: &mut Stage<'_>) -> Result<(), Failure> {
         if shown.contains(&must) && shown.contains(&"全国话费卡") && !shown.contains(&must_not) {
             let what =
                 format!("sees in {}: {} and {} more, not {must_not}", guangdong.name_zh(), must, shown.len() - 1);
-            stage.good(&who, &what, None, answer.took);
+            stage.good(&who, &what, None, answer.elapsed);
         } else {
             stage.bad(&who, format!("must see {must} and 全国话费卡, and not {must_not}; sees {shown:?}"));
         }

@@ -1,5 +1,6 @@
 //! One decline for each common reason. Nothing moves in any of them, which the books show at the end.
 
+use mpss_api_types::Request;
 use serde_json::json;
 
 use super::{Shelf, province};
@@ -52,7 +53,7 @@ async fn suspended_sp(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Failur
     let path = format!("/v1/sps/{}/suspend", product.text("sp_id"));
     let answer = stage.caller.post(&doors, &path, &json!({})).await?;
     let Some(answer) = stage.must("停业商店", "is suspended", answer) else { return Ok(()) };
-    stage.good("停业商店", "is suspended by the operator", None, answer.took);
+    stage.good("停业商店", "is suspended by the operator", None, answer.elapsed);
     let local = stage.cast.local.clone();
     stage.may_not_buy(&local, Purchase::of(&shelf.closed_shop, 1), "sp_suspended").await
 }
@@ -63,22 +64,21 @@ async fn same_request_twice(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), 
     let (who, doors, key) = (Stage::who(&local), stage.doors(shelf.lottery.place), stage.caller.key());
     let one = Purchase::of(&shelf.lottery, 1);
     let body = one.body(local.msisdn);
-    let first = stage.caller.post_as(&key, &doors, "/v1/orders", &body).await?;
+    let first = stage.caller.send(&doors, &Request::post("/v1/orders", &body).with_key(&key)).await?;
     let Some(first) = stage.must(&who, "buys 体彩大乐透", first) else { return Ok(()) };
     let order = crate::demo::stage::Bought { id: first.text("order_id").to_owned(), place: shelf.lottery.place };
     stage.orders.push(order.clone());
     stage.moved(local.msisdn, -one.cost(), 1);
     stage.settled(&order).await?;
-    let again = stage.caller.post_as(&key, &doors, "/v1/orders", &body).await?;
-    if again.is_done() && again.replayed && again.text("order_id") == order.id {
+    let again = stage.caller.send(&doors, &Request::post("/v1/orders", &body).with_key(&key)).await?;
+    if again.is_success() && again.replayed && again.text("order_id") == order.id {
         let what = "buys 体彩大乐透, sends the same request again: the same order, paid once";
-        stage.good(&who, what, Some(-one.cost()), first.took + again.took);
+        stage.good(&who, what, Some(-one.cost()), first.elapsed + again.elapsed);
     } else {
-        stage
-            .bad(&who, format!("the same request again must answer {} as replayed, and is {}", order.id, again.told()));
+        stage.bad(&who, format!("the same request again must answer {} as replayed, and is {again}", order.id));
     }
     let other = Purchase::of(&shelf.lottery, 3).body(local.msisdn);
-    let answer = stage.caller.post_as(&key, &doors, "/v1/orders", &other).await?;
+    let answer = stage.caller.send(&doors, &Request::post("/v1/orders", &other).with_key(&key)).await?;
     stage.refused(&who, "uses that request id for ×3", "duplicate_request", &answer);
     Ok(())
 }

@@ -1,10 +1,10 @@
 //! Money that comes back: goods not delivered, a partial refund, and a refund into a frozen account.
 
+use mpss_api_types::yuan;
 use serde_json::json;
 
 use super::{Shelf, province};
 use crate::command_line::Failure;
-use crate::demo::caller::yuan;
 use crate::demo::cast::{PASSWORD, Person};
 use crate::demo::stage::{Bought, Purchase, Stage};
 
@@ -16,7 +16,7 @@ pub(super) async fn not_delivered(stage: &mut Stage<'_>, shelf: &Shelf) -> Resul
     stage.buys_and_gets(&local, Purchase::of(&shelf.night_snack, 1), "reversed").await?;
     // Back again, the SP learns that the order it was silent about is void.
     let (simulator, path) = (stage.nation.map().sp_url(), format!("/simulator/sps/{}", stage.of_day("late-kitchen")));
-    let answer = stage.caller.put(&simulator, &path, &json!({ "mode": "accepts" })).await?;
+    let answer = stage.caller.put(std::slice::from_ref(&simulator), &path, &json!({ "mode": "accepts" })).await?;
     stage.must("深夜食堂", "is back", answer);
     Ok(())
 }
@@ -58,7 +58,7 @@ pub(super) async fn refund(
             break;
         }
         if std::time::Instant::now() > give_up {
-            stage.bad(&who, format!("gets {} back: must be {status}, and is {}", yuan(amount), now.told()));
+            stage.bad(&who, format!("gets {} back: must be {status}, and is {now}", yuan(amount)));
             return Ok(());
         }
         tokio::time::sleep(crate::demo::nation::LOOK_PAUSE).await;
@@ -81,7 +81,7 @@ pub(super) async fn frozen_account(stage: &mut Stage<'_>, shelf: &Shelf, card: O
     let answer = stage.caller.post(&doors, &format!("/v1/accounts/{account}/freeze"), &password).await?;
     let Some(answer) = stage.must(&who, "freezes the account", answer) else { return Ok(()) };
     stage.moved(careful.msisdn, 0, 1);
-    stage.good(&who, "freezes the account", None, answer.took);
+    stage.good(&who, "freezes the account", None, answer.elapsed);
     let purchase = Purchase::of(&shelf.phone_card, 1).asked_at(province(51));
     stage.may_not_buy(&careful, purchase, "account_frozen").await?;
     if let Some(order) = card {
@@ -90,7 +90,7 @@ pub(super) async fn frozen_account(stage: &mut Stage<'_>, shelf: &Shelf, card: O
     let answer = stage.caller.post(&doors, &format!("/v1/accounts/{account}/unfreeze"), &password).await?;
     let Some(answer) = stage.must(&who, "thaws the account", answer) else { return Ok(()) };
     stage.moved(careful.msisdn, 0, 1);
-    stage.good(&who, "thaws the account", None, answer.took);
+    stage.good(&who, "thaws the account", None, answer.elapsed);
     stage.buys(&careful, purchase).await?;
     Ok(())
 }

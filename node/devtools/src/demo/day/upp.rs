@@ -3,11 +3,11 @@
 
 use std::time::{Duration, Instant};
 
+use mpss_api_types::Response;
 use mpss_domain::Msisdn;
 use serde_json::{Value, json};
 
 use crate::command_line::Failure;
-use crate::demo::caller::Answer;
 use crate::demo::cast::{PASSWORD, Person};
 use crate::demo::nation::LOOK_PAUSE;
 use crate::demo::stage::Stage;
@@ -46,11 +46,11 @@ fn payment(msisdn: Msisdn, title: &str, fen: i128) -> Value {
 }
 
 /// Has the UPP ask for something; what the national platform said to it.
-async fn asks(stage: &Stage<'_>, number: &str, verb: &str, body: Value) -> Result<Answer, Failure> {
+async fn asks(stage: &Stage<'_>, number: &str, verb: &str, body: Value) -> Result<Response, Failure> {
     run(stage, number, verb, &json!({ "body": body })).await
 }
 
-async fn run(stage: &Stage<'_>, number: &str, verb: &str, errand: &Value) -> Result<Answer, Failure> {
+async fn run(stage: &Stage<'_>, number: &str, verb: &str, errand: &Value) -> Result<Response, Failure> {
     let url = stage.nation.simulators().get("upp").cloned().unwrap_or_default();
     let path = format!("/simulator/upp/orders/{number}/{verb}");
     let mut answer = stage.caller.post(&[url], &path, errand).await?;
@@ -73,11 +73,11 @@ async fn paid(
     let Some(answer) = stage.must(&who, &format!("pays {title} of the UPP"), answer) else { return Ok(false) };
     stage.moved(payer.msisdn, -fen, 1);
     if answer.status != 201 {
-        stage.bad(&who, format!("must have paid {title} at once: {}", answer.told()));
+        stage.bad(&who, format!("must have paid {title} at once: {answer}"));
         return Ok(false);
     }
     let what = format!("buys {title} at the UPP, order {number}: debited at home {}", payer.home.name_zh());
-    stage.good(&who, &what, Some(-fen), answer.took);
+    stage.good(&who, &what, Some(-fen), answer.elapsed);
     Ok(true)
 }
 
@@ -98,7 +98,7 @@ async fn comes_to(
             return Ok(());
         }
         if begun.elapsed() > WORD_MAX {
-            stage.bad(UPP, format!("{number} must be {status}: {}", now.told()));
+            stage.bad(UPP, format!("{number} must be {status}: {now}"));
             return Ok(());
         }
         tokio::time::sleep(LOOK_PAUSE).await;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use mpss_api_types::{Client, yuan};
 use mpss_domain::ProvinceId;
 use serde_json::json;
 
-use super::super::caller::{Caller, yuan};
 use super::super::cast::{Cast, PASSWORD, Person};
 use super::super::place::Map;
 use super::Shared;
@@ -31,7 +31,7 @@ pub(super) struct Deal {
 }
 
 /// Buys without end. A purchase that nobody answers is told like any other that was refused.
-pub(super) async fn go_on(map: Map, cast: Cast, wares: Vec<Ware>, caller: Caller, view: Shared) {
+pub(super) async fn go_on(map: Map, cast: Cast, wares: Vec<Ware>, caller: Client, view: Shared) {
     let (visitors, locals) = (vec![cast.traveller, cast.payee], cast.crowd);
     for turn in 0_usize.. {
         let Some(ware) = wares.get(turn % wares.len().max(1)) else { return };
@@ -44,7 +44,7 @@ pub(super) async fn go_on(map: Map, cast: Cast, wares: Vec<Ware>, caller: Caller
     }
 }
 
-async fn buys(map: &Map, caller: &Caller, buyer: &Person, ware: &Ware) -> Deal {
+async fn buys(map: &Map, caller: &Client, buyer: &Person, ware: &Ware) -> Deal {
     let body = json!({
         "msisdn": buyer.msisdn.to_string(), "product_id": ware.id, "quantity": 1, "account_kind": "virtual",
         "payment_password": PASSWORD, "channel": "app",
@@ -56,15 +56,15 @@ async fn buys(map: &Map, caller: &Caller, buyer: &Person, ware: &Ware) -> Deal {
         answer = caller.post(&doors, "/v1/orders", &body).await;
     }
     let (refused, took) = match answer {
-        Ok(answer) if answer.is_done() => (None, answer.took),
-        Ok(answer) => (Some(answer.code().to_owned()), answer.took),
-        Err(failure) => (Some(failure.what), Duration::ZERO),
+        Ok(answer) if answer.is_success() => (None, answer.elapsed),
+        Ok(answer) => (Some(answer.code().to_owned()), answer.elapsed),
+        Err(failure) => (Some(failure.into()), Duration::ZERO),
     };
     Deal { who: buyer.name, home: buyer.home, place: ware.place, title: ware.title, fen: ware.price, refused, took }
 }
 
 /// Cash at an agent. When it does not come about the purchase says so.
-async fn top_up(map: &Map, caller: &Caller, buyer: &Person) {
+async fn top_up(map: &Map, caller: &Client, buyer: &Person) {
     let doors = map.urls(buyer.home);
     let Ok(subscriber) = caller.get(&doors, &format!("/v1/subscribers/{}", buyer.msisdn)).await else { return };
     let accounts = subscriber.body["accounts"].as_array().into_iter().flatten();

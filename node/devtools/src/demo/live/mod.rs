@@ -13,11 +13,12 @@ use std::net::TcpListener;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use mpss_api::development;
+use mpss_api_types::Client;
 use mpss_domain::ProvinceId;
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch as signal};
 
-use super::caller::Caller;
 use super::cast::Cast;
 use super::nation::Nation;
 use super::place::Place;
@@ -76,7 +77,7 @@ pub(super) async fn stay(
     printer: &mut Printer,
     stop: &mut StopSignal,
 ) -> Result<(), Failure> {
-    let caller = Caller::new(format!("live-{}", std::process::id()))?;
+    let caller = development::client(format!("live-{}", std::process::id()));
     let goods = shop::open(&nation, &caller).await?;
     let view = Shared::default();
     let (ended, ending) = signal::channel(false);
@@ -106,7 +107,7 @@ pub(super) async fn stay(
 /// Waits for the end, and kills the leader of Guangdong whenever the page asks for it.
 async fn keep(
     nation: &Nation,
-    caller: &Caller,
+    caller: &Client,
     view: &Shared,
     asked: &mut mpsc::Receiver<()>,
     stop: &mut StopSignal,

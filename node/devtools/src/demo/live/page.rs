@@ -11,11 +11,11 @@ use axum::http::header::{ACCEPT_LANGUAGE, CONTENT_TYPE, COOKIE, LOCATION, SET_CO
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::{get, post};
+use mpss_api_types::yuan;
 use mpss_domain::ProvinceId;
 use mpss_http::percent::encoded;
 use tokio::sync::mpsc;
 
-use super::super::caller::yuan;
 use super::super::cast::{Cast, PASSWORD};
 use super::super::nation::provinces;
 use super::super::place::{Map, SP_PROVINCE};

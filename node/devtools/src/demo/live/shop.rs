@@ -1,9 +1,9 @@
 //! The merchant whose person signs in at the demo: goods with small prices, so that people can buy all day.
 
+use mpss_api_types::{Client, yuan};
 use mpss_domain::ProvinceId;
 use serde_json::json;
 
-use super::super::caller::{Caller, yuan};
 use super::super::nation::Nation;
 use super::super::place::SP_PROVINCE;
 use crate::command_line::Failure;
@@ -22,7 +22,7 @@ pub(super) struct Ware {
 }
 
 /// Puts the merchant's goods on sale.
-pub(super) async fn open(nation: &Nation, caller: &Caller) -> Result<Vec<Ware>, Failure> {
+pub(super) async fn open(nation: &Nation, caller: &Client) -> Result<Vec<Ware>, Failure> {
     let place = ProvinceId::new(SP_PROVINCE).expect("a province of the demo");
     let Some(sp) = nation.map().portal_sp() else { return Ok(Vec::new()) };
     let doors = nation.map().urls(place);
@@ -42,8 +42,8 @@ pub(super) async fn open(nation: &Nation, caller: &Caller) -> Result<Vec<Ware>, 
         let approve = json!({ "decision": "approve" });
         let reviewed = caller.post(&doors, &format!("{path}/review"), &approve).await?;
         let published = caller.post(&doors, &format!("{path}/publish"), &json!({})).await?;
-        if let Some(refused) = [uploaded, reviewed, published].iter().find(|answer| !answer.is_done()) {
-            return Err(Failure::start(format!("{title} is not on sale: {}", refused.told())));
+        if let Some(refused) = [uploaded, reviewed, published].iter().find(|answer| !answer.is_success()) {
+            return Err(Failure::start(format!("{title} is not on sale: {refused}")));
         }
         wares.push(Ware { id, title, place, price, for_visitors: scope == "roaming" });
     }

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use mpss_api_types::Client;
 use mpss_domain::ProvinceId;
 
 use super::super::books::{Books, clearing_differs};
-use super::super::caller::Caller;
 use super::super::nation::provinces;
 use super::super::place::Map;
 use super::Shared;
@@ -30,7 +30,7 @@ pub(super) struct Group {
 }
 
 /// Looks without end.
-pub(super) async fn look_on(map: Map, caller: Caller, view: Shared) {
+pub(super) async fn look_on(map: Map, caller: Client, view: Shared) {
     let mut differs = 0;
     loop {
         let mut books = BTreeMap::new();
@@ -53,16 +53,16 @@ pub(super) async fn look_on(map: Map, caller: Caller, view: Shared) {
     }
 }
 
-async fn look(map: &Map, caller: &Caller, province: ProvinceId) -> (Group, Option<Books>) {
+async fn look(map: &Map, caller: &Client, province: ProvinceId) -> (Group, Option<Books>) {
     let (mut group, mut books) = (Group::default(), None);
     for place in map.of(province) {
-        let answer = caller.look(&place.url(), "/v1/cluster", LOOK_MAX).await;
-        let answer = answer.ok().filter(super::super::caller::Answer::is_done);
+        let answer = caller.probe(&place.url(), "/v1/cluster", LOOK_MAX).await;
+        let answer = answer.ok().filter(mpss_api_types::Response::is_success);
         group.nodes.push((place.name(), place.url(), answer.is_some()));
         let leads = answer.is_some_and(|answer| answer.body["leader"].as_u64() == Some(place.number));
         if leads {
             group.leader = Some(place.name());
-            let told = caller.look(&place.url(), "/v1/trial-balance", LOOK_MAX).await;
+            let told = caller.probe(&place.url(), "/v1/trial-balance", LOOK_MAX).await;
             books = told.ok().and_then(|told| Books::read(&told.body));
         }
     }
