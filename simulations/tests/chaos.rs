@@ -1,4 +1,4 @@
-//! `mpss-sim chaos` as a tester types it: a mistake is named with its option and is no pass. What it does
+//! `mpss-chaos` as a tester types it: a mistake is named with its option and is no pass. What it does
 //! to real processes is in `tests/tests/system/chaos.rs`.
 
 #![allow(clippy::expect_used, reason = "a test")]
@@ -6,7 +6,7 @@
 use std::process::{Command, Output};
 
 fn chaos(arguments: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_mpss-sim")).arg("chaos").args(arguments).output().expect("the command starts")
+    Command::new(env!("CARGO_BIN_EXE_mpss-chaos")).args(arguments).output().expect("the command starts")
 }
 
 #[test]

@@ -6,7 +6,7 @@
 //!    └──────▶ trade ─▶ client ─▶ HTTP ─▶ nodes        books: reconciles all nodes afterwards
 //! ```
 //!
-//! The process modules are in `mpss_simulations::processes`, because `mpss-sim chaos` uses them too.
+//! The process modules are in `mpss_simulations::processes`, because `mpss-chaos` uses them too.
 //!
 //! Each test starts its own [`country::Country`], so tests can run in parallel. Tests poll for a condition and never
 //! sleep for a fixed time.

@@ -1,4 +1,4 @@
-//! `mpss-chaos`: what `mpss-sim chaos` runs, in a program whose clocks go.
+//! The `mpss-chaos` binary. It cannot be a subcommand of `mpss-sim`, which freezes the system clocks.
 
 use std::process::ExitCode;
 
@@ -8,16 +8,8 @@ use mpss_simulations::chaos;
 /// The run itself went wrong: that is no pass.
 const INCONCLUSIVE: u8 = 2;
 
-/// Arguments of `mpss-sim chaos`.
-#[derive(Debug, Parser)]
-#[command(name = "mpss-chaos", version)]
-struct CommandLine {
-    #[command(flatten)]
-    arguments: chaos::Arguments,
-}
-
 fn main() -> ExitCode {
-    match chaos::command(&CommandLine::parse().arguments) {
+    match chaos::command(&chaos::Arguments::parse()) {
         Ok(code) => ExitCode::from(code),
         Err(why) => {
             eprintln!("error: {why}");

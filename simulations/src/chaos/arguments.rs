@@ -1,16 +1,12 @@
-//! The `chaos` subcommand.
+//! The command line of `mpss-chaos`.
 
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
 
-use clap::Args;
+use clap::Parser;
 
 use super::fault::Fault;
 use super::run::{ChaosPlan, run};
 use crate::processes::program;
-
-/// The binary that runs the chaos test if this one's clocks are frozen.
-const CHAOS_BINARY: &str = "mpss-chaos";
 
 /// Strike real processes: kills, stops, a bad network, full and failing disks; then check what callers saw
 ///
@@ -21,7 +17,8 @@ const CHAOS_BINARY: &str = "mpss-chaos";
 /// violation; 2: the run says nothing, because something went wrong or a fault was never seen to hit.
 ///
 /// Disks are filled and syncs fail on file systems and processes of the run's own, which takes root.
-#[derive(Debug, Clone, Args)]
+#[derive(Debug, Clone, Parser)]
+#[command(name = "mpss-chaos", version)]
 pub struct Arguments {
     /// The seed of every choice: what is struck, when, how and for how long, and what callers do
     #[arg(long, default_value_t = 1)]
@@ -90,13 +87,12 @@ impl Arguments {
             replicas: self.replicas,
             faults: Fault::list(&self.faults)?,
             data_dir: self.data_dir.as_deref().map(absolute).transpose()?,
-            command: format!("mpss-sim chaos {}", self.words().join(" ")),
+            command: format!("mpss-chaos {}", self.words().join(" ")),
         })
     }
 
     /// Returns the equivalent command-line arguments.
-    #[must_use]
-    pub fn words(&self) -> Vec<String> {
+    fn words(&self) -> Vec<String> {
         let mut words = vec![
             format!("--seed={}", self.seed),
             format!("--seconds={}", self.seconds),
@@ -117,18 +113,12 @@ fn absolute(path: &Path) -> Result<PathBuf, String> {
     std::path::absolute(path).map_err(|error| format!("--data-dir {}: {error}", path.display()))
 }
 
-/// Runs the subcommand and returns its exit code. Delegates to `mpss-chaos` if the system clocks are frozen.
-///
-/// `mpss-sim` freezes the system clocks so that no simulated code can depend on them, but real processes need real
-/// time.
+/// Runs the chaos test and returns its exit code.
 ///
 /// # Errors
 /// If the run itself fails, which does not count as a pass.
 #[expect(clippy::print_stdout, reason = "what the command is for")]
 pub fn command(arguments: &Arguments) -> Result<u8, String> {
-    if SystemTime::now() == SystemTime::UNIX_EPOCH {
-        return run_chaos_binary(arguments);
-    }
     let report = run(&arguments.plan()?)?;
     print!("{}", report.told());
     if let Some(path) = &arguments.json {
@@ -136,16 +126,4 @@ pub fn command(arguments: &Arguments) -> Result<u8, String> {
         std::fs::write(path, text + "\n").map_err(|error| format!("--json {}: {error}", path.display()))?;
     }
     Ok(report.exit_code())
-}
-
-fn run_chaos_binary(arguments: &Arguments) -> Result<u8, String> {
-    let here = std::env::current_exe().map_err(|error| error.to_string())?;
-    let program = here.with_file_name(CHAOS_BINARY);
-    let status = std::process::Command::new(&program).args(arguments.words()).status().map_err(|error| {
-        format!(
-            "{}: {error}. It runs chaos with clocks that go; build it with cargo build -p mpss-simulations --bins",
-            program.display()
-        )
-    })?;
-    status.code().and_then(|code| u8::try_from(code).ok()).ok_or_else(|| format!("{CHAOS_BINARY} ended: {status}"))
 }

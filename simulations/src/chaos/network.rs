@@ -17,6 +17,7 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::AbortHandle;
@@ -26,6 +27,9 @@ use super::proxy::{Link, Passed, Weather};
 use crate::processes::country::{Node, SeenAt};
 use crate::processes::ports;
 use crate::processes::seeded::Seeded;
+
+/// Backoff after a failed `accept`.
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(10);
 
 /// All links and proxy listeners. The listeners close on drop.
 #[derive(Debug)]
@@ -99,8 +103,12 @@ impl Network {
         let network = Arc::downgrade(self);
         let (callee, group) = (callee.name().to_owned(), callee.province.clone());
         let accepting = tokio::spawn(async move {
-            // Accepting fails only for lack of file descriptors, and then the listener closes.
-            while let Ok((stream, caller_at)) = listener.accept().await {
+            loop {
+                // An aborted connection or a lack of file descriptors must not cut the link for the rest of the run.
+                let Ok((stream, caller_at)) = listener.accept().await else {
+                    tokio::time::sleep(ACCEPT_BACKOFF).await;
+                    continue;
+                };
                 let Some(network) = network.upgrade() else { return };
                 let (from, callee, group) = (from.clone(), callee.clone(), group.clone());
                 tokio::spawn(async move {

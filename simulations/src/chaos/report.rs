@@ -233,7 +233,7 @@ mod tests {
     fn passing_report() -> ChaosReport {
         let blows = BTreeMap::from([("kill leader".to_owned(), Struck { dealt: 2, hit: 2 })]);
         let checked = Checked { orders: 5, positions: 5, repeated: 1, ..Checked::default() };
-        ChaosReport { blows, checked, command: "mpss-sim chaos --seed=3".into(), ..ChaosReport::default() }
+        ChaosReport { blows, checked, command: "mpss-chaos --seed=3".into(), ..ChaosReport::default() }
     }
 
     fn with_verdict(change: impl FnOnce(&mut ChaosReport)) -> ChaosReport {
@@ -267,7 +267,7 @@ mod tests {
             report.violations.push(Violation { what: "lost".into(), ..Violation::default() });
         });
         assert_eq!(report.exit_code(), 1);
-        assert!(report.told().contains("lost") && report.told().contains("mpss-sim chaos --seed=3"));
+        assert!(report.told().contains("lost") && report.told().contains("mpss-chaos --seed=3"));
     }
 
     #[test]

@@ -97,9 +97,6 @@ impl ChaosPlan {
 /// # Errors
 /// If the run itself fails, which does not count as a pass.
 pub fn run(plan: &ChaosPlan) -> Result<ChaosReport, String> {
-    if SystemTime::now() == SystemTime::UNIX_EPOCH {
-        return Err("the clocks of this program stand still; chaos needs real ones".to_owned());
-    }
     if plan.faults.contains(&Fault::SyncError) {
         sync_errors::check()?;
     }

@@ -39,8 +39,7 @@ pub(super) enum Command {
     Explain(Explain),
     /// Run every seed that ever failed, each as its scenario is kept
     Pinned(Pinned),
-    // No doc comments on these two: they would replace the help text of the argument structs.
-    Chaos(crate::chaos::Arguments),
+    // No doc comment: it would replace the help text of the argument struct.
     Edge(crate::edge::Arguments),
     /// List the scenarios that come with the program, or print one
     Scenarios(Scenarios),

@@ -23,7 +23,7 @@ pub use arguments::Arguments;
 
 use arguments::Command;
 
-use crate::{chaos, edge};
+use crate::edge;
 use exit_code::INCONCLUSIVE;
 
 /// A function that seeds the process's source of OS randomness. The binary supplies it, because a library that linked
@@ -41,7 +41,6 @@ pub fn run(arguments: Arguments, entropy: Entropy) -> ExitCode {
         Command::Shrink(args) => shrink::run(&args),
         Command::Explain(args) => explain::run(&args),
         Command::Pinned(args) => pinned::run(&args),
-        Command::Chaos(args) => chaos::command(&args),
         Command::Edge(args) => Ok(edge::command(&args, &["edge"], entropy)),
         Command::Scenarios(args) => words::scenarios(args.name.as_deref()),
         Command::Faults => words::faults(),

@@ -26,7 +26,7 @@ fn plan(mpss: &Path, directory: &TestDir, seed: u64, seconds: u64, faults: &[Fau
         replicas: 3,
         faults: faults.to_vec(),
         data_dir: Some(directory.path().join("country")),
-        command: format!("mpss-sim chaos --seed={seed}"),
+        command: format!("mpss-chaos --seed={seed}"),
     }
 }
 
@@ -66,5 +66,5 @@ exec MPSS "$@"
     let told = report.told();
     eprintln!("{told}");
     assert_eq!(report.exit_code(), 1, "{told}");
-    assert!(told.contains("again         mpss-sim chaos --seed=1"), "{told}");
+    assert!(told.contains("again         mpss-chaos --seed=1"), "{told}");
 }

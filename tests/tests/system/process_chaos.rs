@@ -1,7 +1,7 @@
 //! Real processes under load while leaders and followers are killed: nothing acknowledged is lost,
 //! nothing is done twice, the books balance, clearing cancels out, every order comes to its end.
 //!
-//! `MPSS_TEST_SEED` selects other random choices. Failover time is measured by `mpss-sim chaos`, not here.
+//! `MPSS_TEST_SEED` selects other random choices. Failover time is measured by `mpss-chaos`, not here.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
