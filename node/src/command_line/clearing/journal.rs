@@ -70,7 +70,7 @@ impl Journal {
         }
     }
 
-    /// The status of an order in whichever province serves it, or the code of the refusal.
+    /// Returns the status of an order that this province serves, or the error code.
     pub(super) async fn status_of(&self, order: OrderId) -> Result<String, Failure> {
         let answer = self.caller.get(&self.urls, &format!("/v1/orders/{order}")).await?;
         Ok(if answer.is_success() { answer.text("status") } else { answer.code() }.to_owned())

@@ -9,7 +9,7 @@ use std::time::Duration;
 use indicatif::ProgressBar;
 use jiff::{SignedDuration, Timestamp};
 use mpss_api_types::yuan;
-use mpss_domain::{OrderId, ProvinceId};
+use mpss_domain::{IssuedId, OrderId, ProvinceId};
 use serde_json::Value;
 
 use super::arguments::ClearingArguments;
@@ -78,11 +78,13 @@ async fn compare(arguments: &ClearingArguments, progress: &ProgressBar) -> Resul
         read_on(here, &mut ours, &mut others, progress).await?;
     }
     // One side books a reservation long before the other: only its status tells it from a loss.
-    for (_, items) in others.values_mut().flatten() {
+    for (theirs, items) in others.values_mut().flatten() {
         let orders: Vec<OrderId> = items.open().filter_map(|(reference, _)| reference.parse().ok()).collect();
         for order in orders {
             progress.set_message(format!("looking up {order}"));
-            items.note_status(order.to_string(), ours.status_of(order).await?);
+            // Staff requests are not forwarded, so the lookup goes to the serving province.
+            let serving = if order.province() == Some(here) { &ours } else { &*theirs };
+            items.note_status(order.to_string(), serving.status_of(order).await?);
         }
     }
     Ok((here, others))
