@@ -223,9 +223,9 @@ async fn resolve(trade: Trade<'_>) -> (usize, Vec<String>) {
 /// Every acknowledged order as it is when nothing more happens to it by itself.
 async fn all_final(trade: Trade<'_>, wrong: &mut Vec<String>) -> BTreeMap<String, Value> {
     let orders: Vec<_> = trade.record.rows().orders.iter().map(|(id, order)| (id.clone(), order.clone())).collect();
-    let asked = orders.into_iter().map(|(id, order)| async move {
+    let asked = orders.into_iter().map(|(id, _)| async move {
         let answer = patience::asked(&format!("order {id} is final"), REST_BOUND, async || {
-            let answer = trade.order(&order.serving, &id, 5).await?;
+            let answer = trade.order(trade::province_of(&id), &id, 5).await?;
             if answer.status != 200 {
                 return Ok(Err(format!("acknowledged, and not there: {id}: {} {}", answer.status, answer.body)));
             }
@@ -280,7 +280,7 @@ fn order_differs(id: &str, bought: &Bought, order: &Value) -> Option<String> {
     let status = text("status");
     let refunded = expect_fen(text("refunded"));
     let acknowledged: i64 = bought.refunds.iter().sum();
-    if text("msisdn") != format!("{}****{}", &bought.msisdn[..3], &bought.msisdn[7..])
+    if text("msisdn") != trade::masked(&bought.msisdn)
         || expect_fen(text("amount")) != bought.amount
         || text("payment_id") != bought.payment_id
     {

@@ -158,13 +158,16 @@ impl Record {
         self.rows.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
     }
 
-    /// Writes down that a recharge card was credited.
+    /// Records that a recharge card was credited to the subscriber whose number staff see as `masked_msisdn`.
     ///
     /// # Panics
-    /// When the subscriber has no account in the record.
-    pub fn note_recharged(&self, msisdn: &str, worth: i64) {
+    /// Unless exactly one recorded subscriber has that masked number.
+    pub fn note_recharged(&self, masked_msisdn: &str, worth: i64) {
         let rows = &mut *self.rows();
-        let wallet = rows.wallets.get_mut(msisdn).expect("opened before money comes in");
+        let mut matches = rows.wallets.iter_mut().filter(|(msisdn, _)| masked(msisdn) == masked_msisdn);
+        let (Some((_, wallet)), None) = (matches.next(), matches.next()) else {
+            panic!("{masked_msisdn} does not identify one subscriber")
+        };
         wallet.paid_in += worth;
         wallet.by_card += worth;
         wallet.top_ups += 1;
@@ -482,6 +485,12 @@ impl<'a> Trade<'a> {
         let ask = Request::get(format!("/v1/orders/{order}")).wait(wait_s);
         self.ask(serving, &ask).await
     }
+}
+
+/// Returns a phone number as staff see it.
+#[must_use]
+pub fn masked(msisdn: &str) -> String {
+    format!("{}****{}", &msisdn[..3], &msisdn[7..])
 }
 
 /// An order of one piece, paid from the stored-value account.
