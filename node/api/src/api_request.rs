@@ -21,19 +21,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::access::credential::Credential;
 use crate::api_state::ApiState;
-
-/// Largest number plan, in bytes: several times the national table.
-const PLAN_BYTES_MAX: usize = 4 << 20;
-/// The one resource that takes so much.
-pub(crate) const PLAN_PATH: &str = "/v1/number-plan";
-/// Largest file of awards, in bytes: twice what its lines can usually need.
-const FILE_BYTES_MAX: usize = 1 << 20;
-/// Largest file of goods, in bytes: more than the longest lines that are taken can need.
-const PRODUCT_FILE_BYTES_MAX: usize = 8 << 20;
-/// The list of differences comes back whole, and is allowed as much.
-const DIFFERENCE_FILES_PATH: &str = "/v1/difference-files";
-/// Path suffix of the endpoints that take files.
-const FILE_PATH_END: &str = "/award-files";
+use crate::path_limits;
 
 /// One caller's request.
 pub(crate) struct ApiRequest {
@@ -55,14 +43,7 @@ impl FromRequest<ApiState> for ApiRequest {
             Err(_) => return Err(Problem::detailed(EdgeCode::InvalidId, "the path is not UTF-8")),
         };
         let body = if is_change(&parts.method) {
-            let bytes_max = match parts.uri.path() {
-                PLAN_PATH => PLAN_BYTES_MAX,
-                crate::products::files::PATH | crate::sp_api::products::FILES_PATH => PRODUCT_FILE_BYTES_MAX,
-                DIFFERENCE_FILES_PATH => PRODUCT_FILE_BYTES_MAX,
-                path if path.ends_with(crate::batch::PATH_END) => crate::batch::BYTES_MAX,
-                path if path.ends_with(FILE_PATH_END) => FILE_BYTES_MAX,
-                path => crate::accounting::uploads::body_bytes_max(path).unwrap_or(api.options.body_bytes_max),
-            };
+            let bytes_max = path_limits::body_bytes_max(parts.uri.path()).unwrap_or(api.options.body_bytes_max);
             let bounds = BodyBounds { bytes_max, deadline: api.options.body_deadline };
             whole_body(&parts.headers, body, &bounds, &*api.context.seams.clock).await?
         } else {

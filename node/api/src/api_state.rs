@@ -21,9 +21,9 @@ use mpss_http::rate_limit::Rates;
 use mpss_http::{EdgeCode, Problem};
 use mpss_secrets::message_signature::Nonces;
 
-use crate::access::rates::CallerRates;
+use crate::access::caller_rates::CallerRates;
+use crate::node::daily_sales::Recent;
 use crate::node::leader::LeaderLink;
-use crate::node::status_page::Recent;
 use crate::products::national_cache::NationalGoods;
 
 /// The text of `/metrics`.

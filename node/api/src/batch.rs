@@ -21,10 +21,6 @@ use utoipa::ToSchema;
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
-/// Paths of batches end so.
-pub(super) const PATH_END: &str = "-batches";
-/// Largest body, in bytes: a KiB for each line.
-pub(super) const BYTES_MAX: usize = 1 << 20;
 const LINES_MAX: usize = 1_000;
 /// Lines that are under way at once: a full log entry.
 const LINES_AT_ONCE: usize = 256;

@@ -12,12 +12,11 @@
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run in the simulator"))]
 
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
 use axum::Router;
 use axum::http::Method;
 use axum::middleware::from_fn_with_state;
-use bytes::Bytes;
 use mpss_core::context::Context;
 use mpss_core::home::Home;
 use mpss_core::serving::Serving;
@@ -27,7 +26,6 @@ use mpss_http::pacer::Pacer;
 use mpss_http::route_metrics::RouteMetrics;
 use mpss_http::{EdgeCode, Problem};
 use utoipa::openapi::OpenApi;
-use utoipa_axum::router::OpenApiRouter;
 
 mod access;
 mod accounting;
@@ -45,8 +43,10 @@ mod node;
 mod number_plan;
 mod openapi;
 mod orders;
+mod path_limits;
 mod products;
 mod rails;
+mod routes;
 mod sms;
 mod sp_api;
 mod sps;
@@ -61,9 +61,8 @@ pub use in_process_client::{ApiProblem, InProcessClient};
 pub use node::leader::TO_LEADER;
 pub use staff::approvals::{ActBody, ActChange, ActPosting};
 
-use access::Route;
-use access::operations::Operations;
 use api_state::ApiState;
+use routes::ROUTES;
 
 /// The stylesheet of all pages.
 pub const STYLE: &str = include_str!("../templates/style.css");
@@ -71,7 +70,7 @@ pub const STYLE: &str = include_str!("../templates/style.css");
 /// Builds the API of a node. The client that is returned calls it in process and makes the router of each listener.
 #[must_use]
 pub fn api(context: Context, home: Home, serving: Serving, options: HttpOptions) -> InProcessClient {
-    let api = ApiState::new(context, home, serving, options, served().clone());
+    let api = ApiState::new(context, home, serving, options, ROUTES.served.clone());
     let router = handlers().layer(from_fn_with_state((api.clone(), None), access::admit));
     InProcessClient::new(api.clone(), router.with_state(api))
 }
@@ -117,7 +116,7 @@ fn guarded(api: &ApiState, router: Router<ApiState>, in_flight: InFlight) -> Rou
         body_deadline: api.options.body_deadline,
         metrics,
         deadline_header: None,
-        deadline_of_path: accounting::uploads::deadline,
+        deadline_of_path: path_limits::timeout,
     }));
     router.layer(guard).with_state(api.clone())
 }
@@ -127,93 +126,6 @@ fn guarded(api: &ApiState, router: Router<ApiState>, in_flight: InFlight) -> Rou
 pub fn document() -> OpenApi {
     ROUTES.document.clone()
 }
-
-/// The same as it is served.
-fn served() -> &'static Bytes {
-    &ROUTES.served
-}
-
-/// What every node of a program has in common.
-struct Routes {
-    router: Router<ApiState>,
-    document: OpenApi,
-    operations: Operations,
-    /// The document as it is served.
-    served: Bytes,
-}
-
-/// Made once: describing every route takes longer than the rest of a start, and a process may hold many nodes.
-static ROUTES: LazyLock<Routes> = LazyLock::new(|| {
-    let mut operations = Operations::new();
-    let routes = MODULES.iter().flat_map(|module| module());
-    let frame = OpenApiRouter::with_openapi(openapi::frame());
-    let (router, mut document) =
-        routes.fold(frame, |router, route| route.register(router, &mut operations)).split_for_parts();
-    openapi::complete(&mut document);
-    let served = document.to_json().expect("a document can be written as JSON").into();
-    Routes { router, document, operations, served }
-});
-
-/// Routes of every module, in the order of the OpenAPI document.
-const MODULES: &[fn() -> Vec<Route>] = &[
-    accounts::routes,
-    accounts::top_ups::routes,
-    rails::bank::routes,
-    rails::card_change::routes,
-    rails::binding_requests::routes,
-    rails::upp::routes,
-    rails::bank_balance::routes,
-    accounts::statement::routes,
-    accounts::subscribers::routes,
-    sps::routes,
-    sps::keys::routes,
-    sps::admission::routes,
-    sps::admission::review::routes,
-    sps::admission::documents::routes,
-    sps::admission::policy::routes,
-    products::routes,
-    products::files::routes,
-    products::national_goods::routes,
-    fulfilment::bills::routes,
-    fulfilment::draws::routes,
-    fulfilment::pin_cards::routes,
-    fulfilment::tickets::routes,
-    products::catalogue::routes,
-    orders::routes,
-    orders::batches::routes,
-    orders::confirmations::routes,
-    fulfilment::payment_codes::routes,
-    fulfilment::shipping::routes,
-    fulfilment::awards::pool::routes,
-    fulfilment::awards::routes,
-    fulfilment::awards::file::routes,
-    fulfilment::awards::prizes::routes,
-    fulfilment::awards::policy::routes,
-    sp_api::products::routes,
-    sp_api::charges::routes,
-    sp_api::orders::routes,
-    sp_api::awards::routes,
-    sp_api::batches::routes,
-    sp_api::requests::routes,
-    sp_api::events::routes,
-    sps::platform_keys::routes,
-    accounts::transfers::routes,
-    sms::inbound::routes,
-    ivr::routes,
-    sms::delivery_status::routes,
-    number_plan::routes,
-    accounts::policy::routes,
-    fulfilment::bill_policy::routes,
-    ledger::trial_balance::routes,
-    ledger::clearing::routes,
-    accounting::routes,
-    node::cluster::routes,
-    staff::routes,
-    node::health::routes,
-    openapi::routes,
-    docs::routes,
-    node::status_page::routes,
-];
 
 async fn unknown_route() -> Problem {
     EdgeCode::UnknownRoute.into()

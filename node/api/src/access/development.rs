@@ -19,8 +19,9 @@ use serde_json::Value;
 use super::Door;
 use super::identity::bearer;
 use super::operations::Operation;
+use crate::TO_LEADER;
 use crate::api_state::ApiParts;
-use crate::{ROUTES, TO_LEADER};
+use crate::routes::ROUTES;
 
 /// Settings that lift the limits per caller, for tools that send a whole population's requests from one address as a few users.
 pub const UNLIMITED_CALLERS: [&str; 5] = [

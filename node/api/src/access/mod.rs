@@ -27,39 +27,26 @@ use mpss_routing::wire::FORWARDED_HEADER;
 use mpss_runtime::NodeName;
 
 mod caller_checks;
+pub(crate) mod caller_rates;
 pub(crate) mod credential;
 pub mod development;
 mod identity;
+mod listener;
 mod masking;
 pub(super) mod operations;
 mod owner;
-pub(super) mod rates;
+mod rates;
 
+use crate::TO_LEADER;
 use crate::api_request::Answer;
 use crate::api_state::ApiState;
-use crate::{ROUTES, TO_LEADER};
+use crate::routes::ROUTES;
+pub use listener::Door;
 use operations::Operation;
 pub(super) use operations::{Route, route};
 
 /// In a request: a subscriber's session, beside a channel's token. In an answer: the session, renewed.
 pub(super) const SESSION: HeaderName = HeaderName::from_static("mpss-session");
-
-/// A listener, by the callers it is for.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Door {
-    /// Subscribers and channels.
-    Public,
-    /// SPs and other partners, and gates.
-    Sp,
-    /// Staff and scripts.
-    Operator,
-    /// Monitoring.
-    Metrics,
-    /// Requests that another province passes on.
-    Forwarded,
-    /// The only listener of development mode. It treats each request as the listener of the caller's type would.
-    Development,
-}
 
 /// One request at a door.
 struct Visitor<'a> {

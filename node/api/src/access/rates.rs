@@ -1,7 +1,6 @@
 //! Rate limits by kind of caller, for each node.
 
 use mpss_core::caller::{Caller, Who};
-use mpss_core::context::Context;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::{Name, Rights};
 use mpss_http::Problem;
@@ -9,41 +8,9 @@ use mpss_http::accept::key_of_address;
 use mpss_http::rate_limit::Rates;
 
 use super::Visitor;
+use super::caller_rates::CallerRates;
 use crate::api_request::ApiRequest;
 use crate::api_state::ApiParts;
-
-/// Sign-ins a second for one name.
-const SIGN_INS_OF_NAME: u32 = 1;
-/// Sign-ins a second from one address.
-const SIGN_INS_OF_ADDRESS: u32 = 5;
-
-/// Buckets of each kind.
-pub(crate) struct CallerRates {
-    addresses: Rates,
-    subscribers: Rates,
-    channels: Rates,
-    people: Rates,
-    tokens: Rates,
-    provinces: Rates,
-    sign_in_names: Rates,
-    sign_in_addresses: Rates,
-}
-
-impl CallerRates {
-    pub(crate) fn new(context: &Context) -> Self {
-        let (door, rates) = (&context.settings.door, |per_second| Rates::new(per_second, &*context.seams.random));
-        Self {
-            addresses: rates(door.address_requests_per_second),
-            subscribers: rates(door.subscriber_requests_per_second),
-            channels: rates(door.channel_requests_per_second),
-            people: rates(door.person_requests_per_second),
-            tokens: rates(door.token_requests_per_second),
-            provinces: rates(door.province_requests_per_second),
-            sign_in_names: rates(SIGN_INS_OF_NAME),
-            sign_in_addresses: rates(SIGN_INS_OF_ADDRESS),
-        }
-    }
-}
 
 fn key_of(name: impl ToString) -> u64 {
     let digest = mpss_secrets::staff_keys::digest(&name.to_string());

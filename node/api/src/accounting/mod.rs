@@ -16,7 +16,7 @@ mod reports;
 mod rows;
 mod settlements;
 mod terms;
-pub(crate) mod uploads;
+mod uploads;
 
 /// Routes of every module, in the order of the OpenAPI document.
 const MODULES: &[fn() -> Vec<Route>] = &[

@@ -1,15 +1,12 @@
 //! The doors for counterparties' files (accounting 3.4). The finance desk's streams the body to disk; an SP's signature covers
 //! the whole body, so that door reads it first and takes less.
 
-use std::time::Duration;
-
 use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::http::header::{CONTENT_ENCODING, CONTENT_LENGTH};
 use http_body_util::BodyExt;
 use mpss_cluster::papers::{Finished, PaperError};
-use mpss_core::accounting::cdr_files::receipt::RECEIPT_BYTES_MAX;
 use mpss_core::accounting::take::{Awaited, Offer, TakeError, not_stored};
 use mpss_core::caller::CallerRequest;
 use mpss_domain::accounting::Counterparty;
@@ -29,24 +26,6 @@ use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![route!(send_own, Credential::Sp), route!(send, ReconUpload)]
-}
-
-const SP_PATH: &str = "/v1/sp/reconciliation-files/";
-/// Largest file at the SP's door, in bytes: some 300 000 lines.
-const SP_FILE_BYTES_MAX: usize = 32 << 20;
-/// Time for a file to come, to be read, and to reach the other replicas.
-const FILE_DEADLINE: Duration = Duration::from_secs(3_600);
-
-/// The bound of a body that is read whole at `path`, in bytes, where it is one of accounting's larger ones.
-pub(crate) fn body_bytes_max(path: &str) -> Option<usize> {
-    let is_receipt = path.starts_with("/v1/cdr-files/") && path.ends_with("/receipt");
-    is_receipt.then_some(RECEIPT_BYTES_MAX).or_else(|| path.starts_with(SP_PATH).then_some(SP_FILE_BYTES_MAX))
-}
-
-/// The deadline of a request to `path`, where it brings a counterparty's file.
-pub(crate) fn deadline(path: &str) -> Option<Duration> {
-    (path.starts_with("/v1/reconciliations/") && path.ends_with("/files") || path.starts_with(SP_PATH))
-        .then_some(FILE_DEADLINE)
 }
 
 /// The request that brings these bytes. They are their own key, so the caller need not name one.

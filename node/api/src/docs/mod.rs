@@ -1,11 +1,11 @@
 //! Documentation of the public API as pages, at `/docs`: made from the OpenAPI document and from the guide for SPs, without
 //! script.
 
-use std::sync::LazyLock;
+use std::sync::OnceLock;
 
 use askama::Template;
-use axum::extract::Query;
 use axum::extract::rejection::QueryRejection;
+use axum::extract::{Query, State};
 use axum::http::header::{CONTENT_TYPE, HOST};
 use axum::http::{HeaderMap, HeaderValue};
 use axum::response::{IntoResponse, Response};
@@ -19,6 +19,7 @@ mod reference;
 mod sample;
 
 use crate::access::{Route, route};
+use crate::api_state::ApiState;
 use crate::node::status_page::html;
 use reference::Section;
 
@@ -84,8 +85,14 @@ struct Pages {
     guide: String,
 }
 
-static PAGES: LazyLock<Pages> = LazyLock::new(|| {
-    let document: Value = serde_json::from_slice(crate::served()).expect("the document is JSON");
+/// Returns the pages for the OpenAPI `document`, which is the same for all nodes of a process.
+fn pages(document: &[u8]) -> &'static Pages {
+    static PAGES: OnceLock<Pages> = OnceLock::new();
+    PAGES.get_or_init(|| build_pages(document))
+}
+
+fn build_pages(document: &[u8]) -> Pages {
+    let document: Value = serde_json::from_slice(document).expect("the document is JSON");
     let of_edge = EdgeCode::ALL.iter().map(|code| ErrorRow {
         number: code.number(),
         code: code.code(),
@@ -109,12 +116,12 @@ static PAGES: LazyLock<Pages> = LazyLock::new(|| {
         // The same page in the source tree leads to files; here they are shown below it.
         guide: markdown(&GUIDE.replace("(examples/", "(/docs/")),
     }
-});
+}
 
-/// Method, path and sample body of every operation that has one.
+/// Returns the method, path and sample body of every operation that has a sample.
 #[cfg(test)]
 pub(super) fn samples() -> impl Iterator<Item = (&'static str, &'static str, &'static str)> {
-    let operations = PAGES.sections.iter().flat_map(|section| &section.operations);
+    let operations = pages(&crate::routes::ROUTES.served).sections.iter().flat_map(|section| &section.operations);
     operations.filter_map(|one| Some((one.method.as_str(), one.path.as_deref()?, one.body_sample.as_deref()?)))
 }
 
@@ -133,12 +140,17 @@ fn markdown(text: &str) -> String {
     params(("tag" = Option<String>, Query, description = "The section to show", example = "orders")),
     responses((status = 200, description = "HTML page", body = String, content_type = "text/html")),
 )]
-pub(crate) async fn show(asked: Result<Query<Asked>, QueryRejection>, headers: HeaderMap) -> Response {
+pub(crate) async fn show(
+    State(api): State<ApiState>,
+    asked: Result<Query<Asked>, QueryRejection>,
+    headers: HeaderMap,
+) -> Response {
+    let pages = pages(&api.document);
     // Whoever asks for a page in a way that makes no sense gets the first one.
     let tag = asked.ok().and_then(|Query(asked)| asked.tag);
-    let shown = tag.and_then(|tag| PAGES.sections.iter().find(|section| section.name == tag));
+    let shown = tag.and_then(|tag| pages.sections.iter().find(|section| section.name == tag));
     let host = headers.get(HOST).and_then(|host| host.to_str().ok()).unwrap_or("localhost").to_owned();
-    let (sections, intro) = (&PAGES.sections[..], PAGES.intro.as_str());
+    let (sections, intro) = (&pages.sections[..], pages.intro.as_str());
     html(&Reference { sections, shown, intro, version: env!("CARGO_PKG_VERSION"), host })
 }
 
@@ -155,8 +167,9 @@ pub(crate) struct Asked {
     get, path = "/docs/errors", tag = "operation", operation_id = "docs_errors",
     responses((status = 200, description = "HTML page", body = String, content_type = "text/html")),
 )]
-pub(crate) async fn errors() -> Response {
-    html(&Errors { sections: &PAGES.sections, errors: &PAGES.errors })
+pub(crate) async fn errors(State(api): State<ApiState>) -> Response {
+    let pages = pages(&api.document);
+    html(&Errors { sections: &pages.sections, errors: &pages.errors })
 }
 
 /// Guide for SPs.
@@ -166,9 +179,10 @@ pub(crate) async fn errors() -> Response {
     get, path = "/docs/become-an-sp", tag = "operation", operation_id = "docs_become_an_sp",
     responses((status = 200, description = "HTML page", body = String, content_type = "text/html")),
 )]
-pub(crate) async fn become_an_sp() -> Response {
+pub(crate) async fn become_an_sp(State(api): State<ApiState>) -> Response {
+    let pages = pages(&api.document);
     let programs = [("shop.py", SHOP_PY), ("Shop.java", SHOP_JAVA)];
-    html(&Guide { sections: &PAGES.sections, text: &PAGES.guide, programs })
+    html(&Guide { sections: &pages.sections, text: &pages.guide, programs })
 }
 
 /// Example of an SP in Python.

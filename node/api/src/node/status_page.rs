@@ -1,7 +1,6 @@
 //! The operator's status page at `/`: the group, the day, the books. Works without script and on a small screen.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use askama::Template;
 use axum::body::Body;
@@ -9,12 +8,11 @@ use axum::extract::State;
 use axum::http::header::{CONTENT_SECURITY_POLICY, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
-use mpss_core::amount::{Yuan, YuanSum};
-use mpss_domain::cold::Sales;
-use mpss_domain::{BusinessDay, LogTime, RowCounts, State as ProvinceState};
-use parking_lot::Mutex;
+use mpss_core::amount::YuanSum;
+use mpss_domain::{RowCounts, State as ProvinceState};
 
 use super::cluster::{ClusterBody, ReplicaBody};
+use super::daily_sales::Today;
 use crate::access::{Route, route};
 use crate::api_state::ApiState;
 
@@ -56,43 +54,6 @@ struct NodePage<'a> {
     balanced: bool,
     groups: Vec<Group>,
     counts: RowCounts,
-}
-
-/// Business of the current day (China time).
-#[derive(Debug, Clone, Default)]
-struct Today {
-    orders: u64,
-    /// Delivered and not given back, in yuan.
-    sold: String,
-}
-
-/// The day's business and when it was counted: whoever asks all the time does not have all orders of the day counted
-/// all the time.
-#[derive(Debug, Default)]
-pub(crate) struct Recent(Mutex<Option<(Duration, Today)>>);
-
-impl Recent {
-    /// A count is shown for so long before it is made anew.
-    const GOOD: Duration = Duration::from_secs(5);
-
-    fn today(&self, state: &ProvinceState, wall: LogTime, now: Duration) -> Today {
-        let mut last = self.0.lock();
-        match &*last {
-            Some((counted, today)) if now.saturating_sub(*counted) < Self::GOOD => today.clone(),
-            _ => {
-                let today = Today::of(state, state.now().max(wall).business_day());
-                *last = Some((now, today.clone()));
-                today
-            }
-        }
-    }
-}
-
-impl Today {
-    fn of(state: &ProvinceState, day: BusinessDay) -> Self {
-        let Sales { orders, sold } = state.sales_on(day, None);
-        Self { orders, sold: Yuan(sold).to_string() }
-    }
 }
 
 /// Accounts of the books of one kind.

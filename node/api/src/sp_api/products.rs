@@ -21,9 +21,6 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(upload, Credential::Sp), route!(send, Credential::Sp)]
 }
 
-/// The one resource of SPs that takes files of goods.
-pub(crate) const FILES_PATH: &str = "/v1/sp/product-files";
-
 /// A product that an SP uploads itself.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

@@ -48,7 +48,7 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 /// The one resource that takes files of goods.
-pub(crate) const PATH: &str = "/v1/product-files";
+const PATH: &str = "/v1/product-files";
 /// Lines of a file that are under way at once: they share log entries.
 const LINES_AT_ONCE: usize = 256;
 /// A line that can not be decided in this time is told to come again.

@@ -1,0 +1,33 @@
+//! Body size limits and timeouts of the endpoints that accept files or batches.
+
+use std::time::Duration;
+
+use mpss_core::accounting::cdr_files::receipt::RECEIPT_BYTES_MAX;
+
+const MIB: usize = 1 << 20;
+/// Path prefix of an SP's reconciliation file.
+const SP_RECONCILIATION_FILES: &str = "/v1/sp/reconciliation-files/";
+/// Time to receive a reconciliation file, parse it and replicate it.
+const RECONCILIATION_FILE_TIMEOUT: Duration = Duration::from_secs(3_600);
+
+/// Returns the body size limit of `path` in bytes, or `None` if the configured default applies.
+pub(crate) fn body_bytes_max(path: &str) -> Option<usize> {
+    Some(match path {
+        // Several times the national table.
+        "/v1/number-plan" => 4 * MIB,
+        // More than the maximum number of lines can need.
+        "/v1/product-files" | "/v1/sp/product-files" | "/v1/difference-files" => 8 * MIB,
+        // About 1 KiB per line of a batch.
+        _ if path.ends_with("-batches") || path.ends_with("/award-files") => MIB,
+        _ if path.starts_with("/v1/cdr-files/") && path.ends_with("/receipt") => RECEIPT_BYTES_MAX,
+        // About 300 000 lines.
+        _ if path.starts_with(SP_RECONCILIATION_FILES) => 32 * MIB,
+        _ => return None,
+    })
+}
+
+/// Returns the request timeout of `path`, or `None` if the configured default applies.
+pub(crate) fn timeout(path: &str) -> Option<Duration> {
+    let is_staff_upload = path.starts_with("/v1/reconciliations/") && path.ends_with("/files");
+    (is_staff_upload || path.starts_with(SP_RECONCILIATION_FILES)).then_some(RECONCILIATION_FILE_TIMEOUT)
+}
