@@ -84,15 +84,6 @@ pub enum NodeError {
     /// A key or an answer of the root can not be used.
     #[error("setting tls.dir: {0}")]
     Tls(#[from] mpss_tls::TlsError),
-    /// A listener is reachable from other machines and TLS is not configured.
-    #[error(
-        "{setting} is not on loopback and tls.dir is empty: set tls.dir to a directory that `mpss init` or `mpss ca request` \
-         has filled (docs/TLS.md)"
-    )]
-    TlsRequired {
-        /// Configuration key of the listener.
-        setting: &'static str,
-    },
     /// The bank can not be spoken with as the settings say.
     #[error(transparent)]
     Bank(#[from] mpss_gateways::bank::wire::WireError),

@@ -172,8 +172,7 @@ fn failure(error: NodeError) -> Failure {
         | NodeError::Portability(_)
         | NodeError::Unreadable { .. }
         | NodeError::Tls(_)
-        | NodeError::AuthMode { .. }
-        | NodeError::TlsRequired { .. } => Failure::usage(what),
+        | NodeError::AuthMode { .. } => Failure::usage(what),
         _ => Failure::start(what),
     }
 }

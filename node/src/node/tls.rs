@@ -39,19 +39,10 @@ impl NodeTls {
     /// Reads `tls.dir`.
     ///
     /// # Errors
-    /// Fails if a file is unusable, or if `tls.dir` is empty and a listener is not on loopback.
+    /// Fails if a file is unusable.
     pub fn open(settings: &Settings) -> Result<Self, NodeError> {
-        let (tls, listen) = (&settings.tls, &settings.listen);
         let development_node = settings.auth.is_development().then_some(settings.node.number);
-        let Some(dir) = tls.dir() else {
-            let listeners =
-                [("listen.raft", listen.raft), ("listen.peer", listen.peer), ("listen.public", listen.public)];
-            let mut listeners = listeners.into_iter().chain(settings.portal.address().map(|at| ("portal.listen", at)));
-            return match listeners.find(|(_, address)| !address.ip().is_loopback()) {
-                Some((setting, _)) => Err(NodeError::TlsRequired { setting }),
-                None => Ok(Self { development_node, ..Self::default() }),
-            };
-        };
+        let Some(dir) = settings.tls.dir() else { return Ok(Self { development_node, ..Self::default() }) };
         let folder = Folder::new(dir, settings.node.province_id());
         let credentials = Credentials::open(folder, settings.node.number, Arc::new(TokioClock::new()))?;
         if credentials.answer().is_none() && !settings.other_provinces().is_empty() {
@@ -219,25 +210,4 @@ impl Certificates for OwnCertificates {
 fn bounds(settings: &Settings) -> HandshakeBounds {
     let door = &settings.door;
     HandshakeBounds { deadline: Duration::from_millis(door.header_deadline_ms), pending_max: door.handshakes_max }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn listener_off_loopback_requires_tls_dir() {
-        let mut settings = mpss_test_province::settings("unused".as_ref(), ([127, 0, 0, 1], 1).into());
-        let rejected = |settings: &Settings| match NodeTls::open(settings) {
-            Err(NodeError::TlsRequired { setting }) => Some(setting),
-            _ => None,
-        };
-        assert!(NodeTls::open(&settings).is_ok());
-        settings.listen.public = ([0, 0, 0, 0], 1).into();
-        assert_eq!(rejected(&settings), Some("listen.public"));
-        settings.listen.peer = ([10, 44, 0, 1], 2).into();
-        assert_eq!(rejected(&settings), Some("listen.peer"));
-        settings.listen.raft = ([10, 44, 0, 1], 3).into();
-        assert_eq!(rejected(&settings), Some("listen.raft"));
-    }
 }
