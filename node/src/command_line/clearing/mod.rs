@@ -9,7 +9,8 @@ use std::time::Duration;
 use indicatif::ProgressBar;
 use jiff::{SignedDuration, Timestamp};
 use mpss_api_types::yuan;
-use mpss_domain::{IssuedId, OrderId, ProvinceId};
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::{OrderId, ProvinceId};
 use serde_json::Value;
 
 use super::arguments::ClearingArguments;
