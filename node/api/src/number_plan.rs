@@ -16,7 +16,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(install, PlanInstall), route!(look_up, CatalogueRead), route!(port, NumberPort)]
+    vec![route!(install, PlanInstall), route!(look_up, CatalogueRead), route!(port, NumberPort).unmasked()]
 }
 
 /// Home province and operator of a number.

@@ -1,42 +1,78 @@
-//! Phone numbers are masked in answers to staff.
+//! Masking of phone numbers in responses. It applies to every response to staff unless the route opts out.
 
 use axum::http::header::CONTENT_LENGTH;
 use axum::response::Response;
 use http_body_util::BodyExt;
+use mpss_core::caller::Caller;
 use mpss_domain::Msisdn;
-use mpss_domain::staff::Act::{self, *};
-use mpss_http::EdgeCode;
+use mpss_domain::staff::Outsider;
+use mpss_http::{EdgeCode, Problem};
 use serde_json::Value;
 
+use super::Door;
+use super::operations::Operation;
 use crate::api_request::Answer;
 
-/// True for acts whose answers have numbers that the caller has not given.
-pub(super) const fn shows_subscribers(act: Act) -> bool {
-    matches!(act, SubscriberLook | OrderLook | OrderReverse | OrderRefund | OrderSettleDelivery | AwardLook | BooksRead)
+/// Fields that hold a paging cursor, which can have the format of a phone number.
+const CURSORS: [&str; 2] = ["next_cursor", "next_after"];
+
+/// The callers for which a route masks phone numbers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Masking {
+    /// Staff users, including those of SPs, and their tokens. This is the default.
+    ForStaff,
+    /// Every caller at a listener. The subscriber portal, which calls in process, is exempt.
+    ForAll,
+    Off,
 }
 
-pub(super) async fn masked(response: Response) -> Answer {
-    let (mut parts, body) = response.into_parts();
-    let bytes = body.collect().await.map_err(|_| EdgeCode::Internal)?.to_bytes();
-    let mut body: Value = serde_json::from_slice(&bytes).unwrap_or_default();
-    mask(&mut body);
-    parts.headers.remove(CONTENT_LENGTH);
-    Ok(Response::from_parts(parts, body.to_string().into()))
-}
-
-/// By form and not by name, so that a new field is masked without anybody thinking of it.
-fn mask(value: &mut Value) {
-    match value {
-        Value::String(text) => {
-            if let Ok(msisdn) = text.parse::<Msisdn>() {
-                *text = msisdn.masked();
+impl Operation {
+    /// Returns `true` if the response to `caller` is masked. `listener` is `None` for an in-process request.
+    pub(super) fn is_masked_for(&self, caller: &Caller, listener: Option<Door>) -> bool {
+        match self.masking {
+            // Staff could read an endpoint that is open to anonymous callers without their credential.
+            Masking::ForStaff => {
+                caller.rights().is_some_and(|rights| rights.channel.is_none()) && !self.is_open_to(Outsider::Nobody)
             }
+            Masking::ForAll => listener.is_some(),
+            Masking::Off => false,
         }
-        Value::Array(values) => values.iter_mut().for_each(mask),
-        // Paging cursors are digits, too.
-        Value::Object(fields) => {
-            fields.iter_mut().filter(|(name, _)| !name.starts_with("next")).for_each(|(_, value)| mask(value))
-        }
-        _ => {}
     }
 }
+
+/// Masks every phone number in a JSON response. A response without one is returned byte for byte.
+///
+/// # Errors
+/// [`EdgeCode::Internal`] if a successful response is not JSON, because it could not be checked.
+pub(super) async fn masked(response: Response) -> Answer {
+    let (mut parts, body) = response.into_parts();
+    let mut bytes = body.collect().await.map_err(|_| EdgeCode::Internal)?.to_bytes();
+    if let Ok(mut json) = serde_json::from_slice::<Value>(&bytes) {
+        if mask(&mut json) > 0 {
+            bytes = json.to_string().into();
+            parts.headers.remove(CONTENT_LENGTH);
+        }
+    } else if parts.status.is_success() && !bytes.is_empty() {
+        return Err(Problem::detailed(EdgeCode::Internal, "the response is not JSON and cannot be masked"));
+    }
+    Ok(Response::from_parts(parts, bytes.into()))
+}
+
+/// Masks by format rather than by field name, so that new fields are covered. Returns the number of masked values.
+fn mask(value: &mut Value) -> usize {
+    match value {
+        Value::String(text) => {
+            let Ok(msisdn) = text.parse::<Msisdn>() else { return 0 };
+            *text = msisdn.masked();
+            1
+        }
+        Value::Array(values) => values.iter_mut().map(mask).sum(),
+        Value::Object(fields) => {
+            fields.iter_mut().filter(|(name, _)| !CURSORS.contains(&name.as_str())).map(|(_, value)| mask(value)).sum()
+        }
+        _ => 0,
+    }
+}
+
+#[cfg(test)]
+mod tests;

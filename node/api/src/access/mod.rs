@@ -102,9 +102,7 @@ async fn pass(api: &ApiState, door: Option<Door>, request: Request, next: Next) 
 
     let mut visitor = Visitor { api, door, operation, route, parts };
     let (caller, session) = visitor.admitted().await?;
-    // Anybody may top up any account by card, and must not learn its number that way.
-    let is_gift = door.is_some() && operation.acts.contains(&Act::CashTopUp);
-    let masks = is_gift || caller.rights().is_some() && masking::shows_subscribers(operation.acts[0]);
+    let is_masked = operation.is_masked_for(&caller, door);
     let is_staff = caller.rights().is_some();
     visitor.parts.extensions.insert(caller);
     if let Some(credential) = operation.credential {
@@ -115,7 +113,7 @@ async fn pass(api: &ApiState, door: Option<Door>, request: Request, next: Next) 
     if is_staff || operation.acts == [Act::PartnerCall] && response.status().is_success() {
         response.extensions_mut().insert(mpss_http::accept::Proved);
     }
-    if masks { masking::masked(response).await } else { Ok(response) }
+    if is_masked { masking::masked(response).await } else { Ok(response) }
 }
 
 fn refuse_headers_of_nodes(parts: &Parts, door: Option<Door>) -> Result<(), Problem> {

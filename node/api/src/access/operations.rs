@@ -13,6 +13,7 @@ use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouter};
 
 use super::Door;
 use super::credential::Credential;
+use super::masking::Masking;
 use crate::api_state::ApiState;
 
 /// Declares the [`Route`] of a `#[utoipa::path]` handler.
@@ -57,10 +58,25 @@ impl Route {
                 .find_map(|(method, described)| Some((method, described.as_mut()?)))
                 .expect("a handler serves GET, POST, PUT or PATCH");
         let id = described.operation_id.clone().unwrap_or_default();
-        let operation = Operation { method, id, acts, credential };
+        let operation = Operation { method, id, acts, credential, masking: Masking::ForStaff };
         operation.describe(described);
         let path = path.clone();
         Self { handler, path, operation }
+    }
+
+    /// Turns off the masking of phone numbers for staff.
+    ///
+    /// Use this for a response that is not JSON, or that has a name or reference chosen by a caller: masking goes by format,
+    /// so it would hide a token or key whose name looks like a phone number. The handler must mask personal data itself.
+    pub(crate) fn unmasked(mut self) -> Self {
+        self.operation.masking = Masking::Off;
+        self
+    }
+
+    /// Masks phone numbers for every caller at a listener, for an endpoint that may be called for another's account.
+    pub(crate) fn masked_for_all(mut self) -> Self {
+        self.operation.masking = Masking::ForAll;
+        self
     }
 
     /// Adds the handler to `router` and its access rules to `operations`.
@@ -83,6 +99,7 @@ pub(crate) struct Operation {
     pub(super) acts: &'static [Act],
     /// The signature that a partner must present; `None` for other callers.
     pub(super) credential: Option<Credential>,
+    pub(super) masking: Masking,
 }
 
 /// Operations by the template of their path.

@@ -12,7 +12,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(list, AccountingRead)]
+    vec![route!(list, AccountingRead).unmasked()]
 }
 
 /// The alarms that hold now.

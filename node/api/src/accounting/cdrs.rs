@@ -19,7 +19,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(list, CdrRead), route!(show, CdrRead), route!(receipt, CdrReceipt), route!(close, CdrClose)]
+    vec![route!(list, CdrRead), route!(show, CdrRead).unmasked(), route!(receipt, CdrReceipt), route!(close, CdrClose)]
 }
 
 /// Files on a page: as a rule, and at most.

@@ -12,7 +12,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(show, DayRead)]
+    vec![route!(show, DayRead).unmasked()]
 }
 
 /// Client money at a cut, and its cover.

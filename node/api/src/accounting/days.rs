@@ -19,7 +19,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(list, DayRead), route!(show, DayRead), route!(certificate, DayRead)]
+    vec![route!(list, DayRead), route!(show, DayRead), route!(certificate, DayRead).unmasked()]
 }
 
 /// Where a day stands.

@@ -21,7 +21,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(show, AccountingRead)]
+    vec![route!(show, AccountingRead).unmasked()]
 }
 
 fn write(file: &mut CanonicalWriter, at: LogTime, line: &ClearingLine) {

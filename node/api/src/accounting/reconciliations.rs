@@ -23,7 +23,7 @@ use crate::api_state::ApiState;
 use crate::orders::preference_applied;
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(list, AccountingRead), route!(show, AccountingRead)]
+    vec![route!(list, AccountingRead).unmasked(), route!(show, AccountingRead).unmasked()]
 }
 
 /// Runs on a page: as a rule, and at most.

@@ -25,7 +25,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(send_own, Credential::Sp), route!(send, ReconUpload)]
+    vec![route!(send_own, Credential::Sp), route!(send, ReconUpload).unmasked()]
 }
 
 /// The request that brings these bytes. They are their own key, so the caller need not name one.

@@ -18,7 +18,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(show, SubscriberLook), route!(record_tier, SubscriberTier)]
+    vec![route!(show, SubscriberLook), route!(record_tier, SubscriberTier).unmasked()]
 }
 
 /// A subscriber.

@@ -30,7 +30,7 @@ use crate::orders::preference_applied;
 use crate::rails::{bank_top_up, recharge};
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(make, AccountUse | CashTopUp), route!(show, SubscriberLook)]
+    vec![route!(make, AccountUse | CashTopUp).masked_for_all(), route!(show, SubscriberLook)]
 }
 
 /// A top-up.

@@ -17,7 +17,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(set, DrawSet), route!(show, CatalogueRead), route!(cancel, DrawCancel)]
+    vec![route!(set, DrawSet).unmasked(), route!(show, CatalogueRead), route!(cancel, DrawCancel).unmasked()]
 }
 
 /// The draw that bets are for.

@@ -22,7 +22,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::{ApiParts, ApiState};
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(load, CardsLoad), route!(stock, SpLook), route!(reveal, OwnUse)]
+    vec![route!(load, CardsLoad).unmasked(), route!(stock, SpLook).unmasked(), route!(reveal, OwnUse)]
 }
 
 /// A batch of cards.

@@ -16,7 +16,7 @@ use crate::api_request::Answer;
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(live, HealthRead), route!(ready, HealthRead), route!(metrics, MetricsRead)]
+    vec![route!(live, HealthRead), route!(ready, HealthRead), route!(metrics, MetricsRead).unmasked()]
 }
 
 /// A node that lives.

@@ -17,7 +17,7 @@ use crate::access::{Route, route};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(show, GroupLook)]
+    vec![route!(show, GroupLook).unmasked()]
 }
 
 /// Pages of the public API load nothing, run nothing and are nobody's frame.

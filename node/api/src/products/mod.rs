@@ -28,10 +28,10 @@ pub(crate) mod national_goods;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        route!(upload, ProductUpload),
-        route!(list, GoodsLook),
-        route!(show, SpLook),
-        route!(change, ProductUpload),
+        route!(upload, ProductUpload).unmasked(),
+        route!(list, GoodsLook).unmasked(),
+        route!(show, SpLook).unmasked(),
+        route!(change, ProductUpload).unmasked(),
         route!(review, ProductReview),
         route!(publish, ProductPublish),
         route!(withdraw, ProductWithdraw),

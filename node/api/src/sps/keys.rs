@@ -22,7 +22,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::{ApiParts, ApiState};
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(set, SpKeySet), route!(list, SpLook), route!(end, SpKeyEnd)]
+    vec![route!(set, SpKeySet).unmasked(), route!(list, SpLook).unmasked(), route!(end, SpKeyEnd).unmasked()]
 }
 
 /// Characters of the secret of the ISAG's header, at least and at most.

@@ -25,9 +25,9 @@ pub(crate) mod platform_keys;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        route!(admit, SpAdd),
-        route!(list, GoodsLook),
-        route!(show, SpLook),
+        route!(admit, SpAdd).unmasked(),
+        route!(list, GoodsLook).unmasked(),
+        route!(show, SpLook).unmasked(),
         route!(suspend, SpSuspend),
         route!(resume, SpResume),
     ]

@@ -26,7 +26,7 @@ use crate::api_state::ApiState;
 const PERMIT_MS: u64 = 3_600_000;
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(list, ActLook), route!(show, ActLook), route!(decide, ActDecide)]
+    vec![route!(list, ActLook).unmasked(), route!(show, ActLook).unmasked(), route!(decide, ActDecide)]
 }
 
 /// An act that needs a second person.

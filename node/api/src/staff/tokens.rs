@@ -27,7 +27,7 @@ const NETWORKS_MAX: usize = 16;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        route!(list, PeopleLook),
+        route!(list, PeopleLook).unmasked(),
         route!(make, TokenMake),
         route!(end, TokenEnd | ChannelEnd),
         route!(set_channel, ChannelSet),

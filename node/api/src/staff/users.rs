@@ -24,7 +24,7 @@ const ACCOUNT_CHARS_MAX: usize = 255;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        route!(list, PeopleLook),
+        route!(list, PeopleLook).unmasked(),
         route!(add, PersonAdd),
         route!(set_roles, PersonRole),
         route!(invite, PersonFactor),

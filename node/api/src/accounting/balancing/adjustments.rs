@@ -21,11 +21,11 @@ use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        route!(make, ReconAdjust),
-        route!(list, AccountingRead),
-        route!(show, AccountingRead),
-        route!(decide, ReconApprove),
-        route!(reverse, ReconAdjust),
+        route!(make, ReconAdjust).unmasked(),
+        route!(list, AccountingRead).unmasked(),
+        route!(show, AccountingRead).unmasked(),
+        route!(decide, ReconApprove).unmasked(),
+        route!(reverse, ReconAdjust).unmasked(),
     ]
 }
 

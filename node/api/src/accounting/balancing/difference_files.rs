@@ -23,7 +23,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(send, ReconAdjust)]
+    vec![route!(send, ReconAdjust).unmasked()]
 }
 
 /// Lines of one file at most.

@@ -17,7 +17,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(list, AccountingRead), route!(show, AccountingRead)]
+    vec![route!(list, AccountingRead).unmasked(), route!(show, AccountingRead).unmasked()]
 }
 
 /// Something that two books do not agree on (差错).

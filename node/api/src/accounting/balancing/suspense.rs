@@ -13,7 +13,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(show, AccountingRead)]
+    vec![route!(show, AccountingRead).unmasked()]
 }
 
 /// The account `suspense`. Amounts are positive in credit: the other side has more than our books.

@@ -28,10 +28,10 @@ mod statements;
 
 pub(super) fn routes() -> Vec<Route> {
     let own = vec![
-        route!(make, SettlementMake),
-        route!(list, AccountingRead),
-        route!(show, AccountingRead | SpOwn),
-        route!(decide, SettlementApprove),
+        route!(make, SettlementMake).unmasked(),
+        route!(list, AccountingRead).unmasked(),
+        route!(show, AccountingRead | SpOwn).unmasked(),
+        route!(decide, SettlementApprove).unmasked(),
     ];
     [own, statements::routes(), payouts::routes(), sp_api::routes()].into_iter().flatten().collect()
 }

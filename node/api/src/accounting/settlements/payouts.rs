@@ -22,7 +22,11 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(instruct, PayoutRelease), route!(show, PayoutRelease), route!(record, PayoutRelease)]
+    vec![
+        route!(instruct, PayoutRelease).unmasked(),
+        route!(show, PayoutRelease).unmasked(),
+        route!(record, PayoutRelease).unmasked(),
+    ]
 }
 
 /// The id of the file that is the body.

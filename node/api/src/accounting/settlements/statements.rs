@@ -13,7 +13,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(show, AccountingRead | SpOwn), route!(show_day, AccountingRead | SpOwn)]
+    vec![route!(show, AccountingRead | SpOwn).unmasked(), route!(show_day, AccountingRead | SpOwn).unmasked()]
 }
 
 /// The statement of settlement `id`; for `reader` only when it is that SP's own.

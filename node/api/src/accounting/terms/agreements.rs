@@ -23,10 +23,10 @@ use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        route!(list, AccountingRead),
-        route!(show, AccountingRead),
-        route!(set, AgreementMake),
-        route!(decide, AgreementApprove),
+        route!(list, AccountingRead).unmasked(),
+        route!(show, AccountingRead).unmasked(),
+        route!(set, AgreementMake).unmasked(),
+        route!(decide, AgreementApprove).unmasked(),
     ]
 }
 

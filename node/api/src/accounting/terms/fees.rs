@@ -18,7 +18,11 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(show, AccountingRead | SpOwn), route!(set, AgreementMake), route!(decide, AgreementApprove)]
+    vec![
+        route!(show, AccountingRead | SpOwn).unmasked(),
+        route!(set, AgreementMake).unmasked(),
+        route!(decide, AgreementApprove).unmasked(),
+    ]
 }
 
 /// What an SP pays, and with whom it shares.

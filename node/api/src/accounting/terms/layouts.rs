@@ -17,7 +17,11 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(show, AccountingRead), route!(set, AgreementMake), route!(decide, AgreementApprove)]
+    vec![
+        route!(show, AccountingRead).unmasked(),
+        route!(set, AgreementMake).unmasked(),
+        route!(decide, AgreementApprove).unmasked(),
+    ]
 }
 
 /// How a counterparty's files are read.

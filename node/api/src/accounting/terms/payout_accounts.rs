@@ -22,12 +22,12 @@ use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        route!(show_of_sp, AccountingRead | SpOwn),
-        route!(set_of_sp, AgreementMake),
-        route!(decide_of_sp, AgreementApprove),
-        route!(show, AccountingRead),
-        route!(set, AgreementMake),
-        route!(decide, AgreementApprove),
+        route!(show_of_sp, AccountingRead | SpOwn).unmasked(),
+        route!(set_of_sp, AgreementMake).unmasked(),
+        route!(decide_of_sp, AgreementApprove).unmasked(),
+        route!(show, AccountingRead).unmasked(),
+        route!(set, AgreementMake).unmasked(),
+        route!(decide, AgreementApprove).unmasked(),
     ]
 }
 

@@ -25,7 +25,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(send, AwardAsk)]
+    vec![route!(send, AwardAsk).unmasked()]
 }
 
 /// Lines of a file that are under way at once: they share log entries.

@@ -32,7 +32,7 @@ pub(crate) mod pool;
 pub(crate) mod prizes;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(ask, AwardAsk), route!(show, AwardLook), route!(decide, AwardDecide)]
+    vec![route!(ask, AwardAsk).unmasked(), route!(show, AwardLook), route!(decide, AwardDecide)]
 }
 
 /// An award that an SP asks for.

@@ -44,7 +44,7 @@ use crate::api_state::ApiState;
 use columns::{Column, Header, LINES_MAX};
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(send, ProductUpload)]
+    vec![route!(send, ProductUpload).unmasked()]
 }
 
 /// The one resource that takes files of goods.

@@ -18,7 +18,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(renew, SpDocument), route!(due, ApplicationLook)]
+    vec![route!(renew, SpDocument).unmasked(), route!(due, ApplicationLook).unmasked()]
 }
 
 /// Default look-ahead, in days.

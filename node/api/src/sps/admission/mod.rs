@@ -27,7 +27,7 @@ pub(crate) mod policy;
 pub(crate) mod review;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(ask, SpEnter), route!(list, ApplicationLook), route!(show, ApplicationLook)]
+    vec![route!(ask, SpEnter), route!(list, ApplicationLook).unmasked(), route!(show, ApplicationLook).unmasked()]
 }
 
 /// Applications on one page at most.
