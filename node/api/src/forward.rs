@@ -1,7 +1,7 @@
 //! Request forwarding to the province that the request belongs to: as it came, once.
 
 use axum::body::Body;
-use axum::http::header::{CONTENT_TYPE, LOCATION, RETRY_AFTER};
+use axum::http::header::{CONTENT_ENCODING, CONTENT_TYPE, LOCATION, RETRY_AFTER};
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::Response;
 use mpss_core::request_error::RequestError;
@@ -19,14 +19,17 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiParts;
 
 /// Headers of a request that mean something to the other province.
-static REQUEST_HEADERS: [HeaderName; 5] =
-    [CONTENT_TYPE, IDEMPOTENCY_KEY, PREFER, TRACEPARENT, HeaderName::from_static("mpss-signature")];
+static REQUEST_HEADERS: [HeaderName; 6] =
+    [CONTENT_TYPE, CONTENT_ENCODING, IDEMPOTENCY_KEY, PREFER, TRACEPARENT, HeaderName::from_static("mpss-signature")];
 /// Headers of its answer that mean something to the caller.
 static ANSWER_HEADERS: [HeaderName; 6] = [CONTENT_TYPE, LOG_INDEX, REPLAYED, RETRY_AFTER, NOT_DONE, LOCATION];
 
 impl ApiParts {
-    /// Passes the request on and brings the answer back.
-    pub(crate) async fn pass_on(&self, call: &ApiRequest, to: ProvinceId) -> Answer {
+    /// Forwards the request and returns the other province's response.
+    ///
+    /// A route whose path names the record declares `forward_by_id` instead. A handler calls this only if it needs the parsed
+    /// body to decide, so that the body is parsed once.
+    pub(crate) async fn forward(&self, call: &ApiRequest, to: ProvinceId) -> Answer {
         if call.is_forwarded() {
             // Two provinces disagree about the number plan: whoever asked looks it up again.
             return Err(Refusal::NotHome.into());

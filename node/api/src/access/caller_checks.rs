@@ -51,7 +51,7 @@ impl ApiParts {
     pub(crate) fn check_number(&self, call: &ApiRequest, msisdn: Msisdn) -> Result<(), Problem> {
         match call.caller.who {
             Who::Subscriber(own) if own != msisdn => Err(Problem::refused(Refusal::NotPermitted).blaming("msisdn")),
-            Who::Staff(..) => self.home_elsewhere(msisdn)?.map_or(Ok(()), |home| Err(not_here(home))),
+            Who::Staff(..) => self.check_province(self.home_elsewhere(msisdn)?),
             _ => Ok(()),
         }
     }
@@ -61,6 +61,12 @@ impl ApiParts {
         if call.staff()?.channel != Some(Outsider::Agent) {
             return Err(Refusal::NotPermitted.into());
         }
-        self.elsewhere(home).map_or_else(|| call.staff_name(), |home| Err(not_here(home)))
+        self.check_province(home)?;
+        call.staff_name()
+    }
+
+    /// Refuses a request about a record of another province. Staff and cash agents have permissions only in their own.
+    pub(crate) fn check_province(&self, owner: Option<ProvinceId>) -> Result<(), Problem> {
+        self.elsewhere(owner).map_or(Ok(()), |owner| Err(not_here(owner)))
     }
 }

@@ -1,15 +1,15 @@
 //! Access control, before any handler and before a body is read.
 //!
 //! ```text
-//!  at this door? ─▶ proved? ─▶ within its rate? ─▶ may it? ─▶ its own row? ─▶ look recorded ─▶ handler ─▶ masked
-//!       404           401            429             403          404
+//!  listener ─▶ authenticate ─▶ rate limit ─▶ permission ─▶ ownership ─▶ audit ─┬─▶ handler ─┬─▶ mask
+//!    404           401            429           403           404              └─▶ forward ─┘
 //! ```
 //!
 //! The rights to a change are checked a second time by the state machine, in the entry that makes it.
 
 use std::net::IpAddr;
 
-use axum::extract::{MatchedPath, Request, State};
+use axum::extract::{FromRequest, MatchedPath, Request, State};
 use axum::http::header::{
     AUTHORIZATION, CACHE_CONTROL, STRICT_TRANSPORT_SECURITY, WWW_AUTHENTICATE, X_FRAME_OPTIONS, X_XSS_PROTECTION,
 };
@@ -18,10 +18,11 @@ use axum::http::{HeaderName, HeaderValue, Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use mpss_core::caller::{Caller, Proof, Who};
-use mpss_domain::Refusal;
 use mpss_domain::audit::UNKNOWN;
 use mpss_domain::audit::notes::Note;
 use mpss_domain::staff::{Act, Outsider};
+use mpss_domain::{ProvinceId, Refusal};
+use mpss_http::guard::is_change;
 use mpss_http::{EdgeCode, Problem};
 use mpss_routing::wire::FORWARDED_HEADER;
 use mpss_runtime::NodeName;
@@ -38,7 +39,7 @@ mod owner;
 mod rates;
 
 use crate::TO_LEADER;
-use crate::api_request::Answer;
+use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 use crate::routes::ROUTES;
 pub use listener::Door;
@@ -108,12 +109,27 @@ async fn pass(api: &ApiState, door: Option<Door>, request: Request, next: Next) 
     if let Some(credential) = operation.credential {
         visitor.parts.extensions.insert(credential);
     }
-    let mut response = next.run(Request::from_parts(visitor.parts, body)).await;
+    let owner = visitor.remote_owner().await;
+    let request = Request::from_parts(visitor.parts, body);
+    let mut response = match owner {
+        Ok(None) => next.run(request).await,
+        Ok(Some(province)) => Box::pin(forward(api, request, province)).await.into_response(),
+        Err(problem) => problem.into_response(),
+    };
     response.headers_mut().extend(session.and_then(|token| Some((SESSION, HeaderValue::try_from(token).ok()?))));
     if is_staff || operation.acts == [Act::PartnerCall] && response.status().is_success() {
         response.extensions_mut().insert(mpss_http::accept::Proved);
     }
     if is_masked { masking::masked(response).await } else { Ok(response) }
+}
+
+/// Forwards a request in place of its handler. The body limit and a partner's signature are checked here first.
+async fn forward(api: &ApiState, request: Request, province: ProvinceId) -> Answer {
+    let request = ApiRequest::from_request(request, api).await?;
+    if is_change(request.method()) {
+        request.key()?;
+    }
+    api.forward(&request, province).await
 }
 
 fn refuse_headers_of_nodes(parts: &Parts, door: Option<Door>) -> Result<(), Problem> {

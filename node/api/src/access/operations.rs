@@ -2,9 +2,14 @@
 //! serve the endpoint.
 
 use std::collections::BTreeMap;
+use std::str::FromStr;
 
+use mpss_domain::ProvinceId;
+use mpss_domain::accounting::Counterparty;
+use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::Act::{self, *};
 use mpss_domain::staff::Outsider;
+use mpss_http::Problem;
 use utoipa::openapi::path::Operation as Described;
 use utoipa::openapi::response::ResponseBuilder;
 use utoipa::openapi::security::SecurityRequirement;
@@ -14,7 +19,7 @@ use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouter};
 use super::Door;
 use super::credential::Credential;
 use super::masking::Masking;
-use crate::api_state::ApiState;
+use crate::api_state::{ApiParts, ApiState};
 
 /// Declares the [`Route`] of a `#[utoipa::path]` handler.
 ///
@@ -58,10 +63,33 @@ impl Route {
                 .find_map(|(method, described)| Some((method, described.as_mut()?)))
                 .expect("a handler serves GET, POST, PUT or PATCH");
         let id = described.operation_id.clone().unwrap_or_default();
-        let operation = Operation { method, id, acts, credential, masking: Masking::ForStaff };
+        let operation = Operation { method, id, acts, credential, masking: Masking::ForStaff, owner: None };
         operation.describe(described);
         let path = path.clone();
         Self { handler, path, operation }
+    }
+
+    /// Forwards the request to the province that issued the id in the path. Staff get `not_your_province` instead.
+    pub(crate) fn forward_by_id<I: IssuedId + FromStr>(self) -> Self {
+        self.forward_by(|api, id| Ok(api.elsewhere(id.parse().ok().and_then(I::province))))
+    }
+
+    /// Like [`Self::forward_by_id`], to the home province of the phone number in the path.
+    pub(crate) fn forward_by_msisdn(self) -> Self {
+        self.forward_by(|api, number| number.parse().map_or(Ok(None), |msisdn| api.home_elsewhere(msisdn)))
+    }
+
+    /// Like [`Self::forward_by_id`], if the counterparty in the path is an SP.
+    pub(crate) fn forward_by_counterparty(self) -> Self {
+        self.forward_by(|api, counterparty| match counterparty.parse() {
+            Ok(Counterparty::Sp(sp)) => Ok(api.elsewhere(sp.province())),
+            _ => Ok(None),
+        })
+    }
+
+    fn forward_by(mut self, owner: FindOwner) -> Self {
+        self.operation.owner = Some(owner);
+        self
     }
 
     /// Turns off the masking of phone numbers for staff.
@@ -90,6 +118,10 @@ impl Route {
     }
 }
 
+/// Returns the other province that owns the record named by the first path parameter. A malformed parameter yields `None`,
+/// and the handler reports it.
+type FindOwner = fn(&ApiParts, &str) -> Result<Option<ProvinceId>, Problem>;
+
 /// An operation as a door sees it.
 #[derive(Debug)]
 pub(crate) struct Operation {
@@ -100,6 +132,8 @@ pub(crate) struct Operation {
     /// The signature that a partner must present; `None` for other callers.
     pub(super) credential: Option<Credential>,
     pub(super) masking: Masking,
+    /// `None` if the path does not determine the province that serves the request.
+    pub(super) owner: Option<FindOwner>,
 }
 
 /// Operations by the template of their path.

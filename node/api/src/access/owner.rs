@@ -27,7 +27,7 @@ pub(super) struct Row {
     sp: Option<SpId>,
     /// Of an order: the province in which the buyer was.
     location: Option<ProvinceId>,
-    /// The handler passes the request on, and the other province looks.
+    /// Another province owns the record, and checks ownership if the route forwards the request.
     is_elsewhere: bool,
     /// The answer where there is no such row; `None` when the path names none.
     missing: Option<Problem>,
@@ -63,11 +63,18 @@ impl Visitor<'_> {
             Who::Staff(rights, _) if rights.sp.is_some() => has_no_row || row.sp == rights.sp,
             _ => true,
         };
-        if is_own || row.is_elsewhere {
+        if is_own || row.is_elsewhere && self.operation.owner.is_some() {
             Ok(row)
         } else {
             Err(row.missing.unwrap_or_else(|| Refusal::NotPermitted.into()))
         }
+    }
+
+    /// Returns the other province that owns the record in the path, if the route forwards requests.
+    pub(super) async fn remote_owner(&mut self) -> Result<Option<ProvinceId>, Problem> {
+        let Some(find_owner) = self.operation.owner else { return Ok(None) };
+        let Ok(params) = RawPathParams::from_request_parts(&mut self.parts, &()).await else { return Ok(None) };
+        params.iter().next().map_or(Ok(None), |(_, value)| find_owner(self.api, value))
     }
 
     async fn row(&mut self) -> Result<Row, Problem> {

@@ -30,10 +30,10 @@ pub(crate) mod transfers;
 pub(super) fn routes() -> Vec<Route> {
     vec![
         route!(open, AccountOpen),
-        route!(show, SubscriberLook),
-        route!(change, AccountUse),
-        route!(freeze, AccountUse),
-        route!(unfreeze, AccountUse),
+        route!(show, SubscriberLook).forward_by_id::<AccountId>(),
+        route!(change, AccountUse).forward_by_id::<AccountId>(),
+        route!(freeze, AccountUse).forward_by_id::<AccountId>(),
+        route!(unfreeze, AccountUse).forward_by_id::<AccountId>(),
         route!(close, AccountUse),
     ]
 }
@@ -107,7 +107,7 @@ pub(crate) async fn open(State(api): State<ApiState>, call: ApiRequest) -> Answe
     api.check_number(&call, open.msisdn)?;
     api.admit(open.msisdn.number())?;
     if let Some(elsewhere) = api.home_elsewhere(open.msisdn)? {
-        return api.pass_on(&call, elsewhere).await;
+        return api.forward(&call, elsewhere).await;
     }
     Box::pin(api.note_request(&call, Act::AccountOpen, open.kind.name().to_owned(), Some(open.msisdn))).await?;
     let reply = api.home.open_account(call.request(key, &ask), open).await?;
@@ -123,9 +123,6 @@ pub(crate) async fn open(State(api): State<ApiState>, call: ApiRequest) -> Answe
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
     let id: AccountId = call.id()?;
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let wall = api.wall();
     let found = api.context.replica.read_linearizable(|state| {
         let today = state.now().max(wall).business_day();
@@ -185,9 +182,6 @@ pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Ans
         return Err(Problem::detailed(EdgeCode::NothingToChange, what));
     }
     api.admit(account.bits())?;
-    if let Some(elsewhere) = api.elsewhere(account.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let reply = api.home.change_account(call.request(key, &ask), change).await;
     account_answer(&api, StatusCode::OK, &reply.map_err(of_path)?).await
 }
@@ -222,9 +216,6 @@ pub(crate) async fn freeze(State(api): State<ApiState>, call: ApiRequest) -> Ans
     let password = field::password("payment_password", ask.payment_password.reveal())?;
     let until: Option<LogTime> = ask.until.as_ref().map(|text| field::time("until", text.as_str())).transpose()?;
     api.admit(account.bits())?;
-    if let Some(elsewhere) = api.elsewhere(account.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let reply = api.home.freeze(call.request(key, &ask), account, password, until).await;
     account_answer(&api, StatusCode::OK, &reply.map_err(of_path)?).await
 }
@@ -252,9 +243,6 @@ pub(crate) async fn unfreeze(State(api): State<ApiState>, call: ApiRequest) -> A
     let ask: UnfreezeAsk<'_> = call.json()?;
     let password = field::password("payment_password", ask.payment_password.reveal())?;
     api.admit(account.bits())?;
-    if let Some(elsewhere) = api.elsewhere(account.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let reply = api.home.unfreeze(call.request(key, &ask), account, password).await;
     account_answer(&api, StatusCode::OK, &reply.map_err(of_path)?).await
 }
@@ -289,7 +277,7 @@ pub(crate) async fn close(State(api): State<ApiState>, call: ApiRequest) -> Answ
     let agent = ask.pay_out.then(|| api.cash_agent(&call, account.province())).transpose()?;
     api.admit(account.bits())?;
     if let Some(elsewhere) = api.elsewhere(account.province()) {
-        return api.pass_on(&call, elsewhere).await;
+        return api.forward(&call, elsewhere).await;
     }
     if agent.is_some() {
         Box::pin(api.note_request(&call, Act::AccountUse, format!("pay out {account}"), None)).await?;

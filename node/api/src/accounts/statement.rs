@@ -3,7 +3,6 @@
 use axum::extract::State;
 use mpss_core::amount::Yuan;
 use mpss_core::request_error::RequestError;
-use mpss_domain::base::ids::IssuedId;
 use mpss_domain::state::journal::{JournalBody, PostingReason, StatementLine};
 use mpss_domain::{AccountId, JournalRecord, LogTime, Money, Msisdn, ProvinceId, RecordPosition, Refusal, SpId};
 use mpss_http::query::Query;
@@ -17,7 +16,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::{ApiParts, ApiState};
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(show, SubscriberLook)]
+    vec![route!(show, SubscriberLook).forward_by_id::<AccountId>()]
 }
 
 /// Entries on one page at most.
@@ -172,9 +171,6 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let time = |name: &'static str| query.get(name).map(|text| field::time(name, text)).transpose();
     let period = Period { from: time("from")?, to: time("to")?, limit: query.limit("limit", PAGE_USUAL, PAGE_MAX)? };
     let cursor = journal_cursor(&query)?;
-    if let Some(elsewhere) = api.elsewhere(account.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let look = |state: &mpss_domain::State| state.account(account).map(|found| (found.last_record, state.index()));
     let found = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
     let (newest, log_index) = found.ok_or_else(|| Problem::refused(Refusal::AccountNotFound).of_path())?;

@@ -18,7 +18,10 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(show, SubscriberLook), route!(record_tier, SubscriberTier).unmasked()]
+    vec![
+        route!(show, SubscriberLook).forward_by_msisdn(),
+        route!(record_tier, SubscriberTier).forward_by_msisdn().unmasked(),
+    ]
 }
 
 /// A subscriber.
@@ -59,9 +62,6 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     call.query(&[])?;
     let msisdn = call.msisdn()?;
     api.admit(msisdn.number())?;
-    if let Some(elsewhere) = api.home_elsewhere(msisdn)? {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let wall = api.wall();
     let found = api.context.replica.read_linearizable(|state| {
         let now = state.now().max(wall);
@@ -137,9 +137,6 @@ pub(crate) async fn record_tier(State(api): State<ApiState>, call: ApiRequest) -
     let tiers = Tier::ALL.map(|tier| (tier.name(), tier));
     let tier = field::choice("tier", ask.tier.as_str(), &tiers)?;
     let checked_by = call.staff_name()?;
-    if let Some(elsewhere) = api.home_elsewhere(msisdn)? {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let verb = Verb::RecordTier(command::RecordTier { msisdn, tier, checked_by });
     let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
     let body = TierBody { msisdn: Shown(msisdn), tier: tier.name(), log_index: reply.index };

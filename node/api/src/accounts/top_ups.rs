@@ -8,9 +8,7 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::rails::bank_top_up::BankTopUpStatus;
 use mpss_domain::rails::call::{Call as RailCall, Subject};
 use mpss_domain::rails::recharge::RechargeStatus;
-use mpss_domain::{
-    AccountId, LogTime, Money, Msisdn, Outcome, ProvinceId, Refusal, Reply, State as ProvinceState, TopUpId,
-};
+use mpss_domain::{AccountId, LogTime, Money, Msisdn, Outcome, Refusal, Reply, State as ProvinceState, TopUpId};
 use mpss_http::prefer::wait_preferred;
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field::{self, Shown};
@@ -30,7 +28,7 @@ use crate::orders::preference_applied;
 use crate::rails::{bank_top_up, recharge};
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(make, AccountUse | CashTopUp).masked_for_all(), route!(show, SubscriberLook)]
+    vec![route!(make, AccountUse | CashTopUp).masked_for_all(), route!(show, SubscriberLook).forward_by_id::<TopUpId>()]
 }
 
 /// A top-up.
@@ -290,7 +288,7 @@ pub(crate) async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answe
     };
     api.admit(account.bits())?;
     if let Some(elsewhere) = api.elsewhere(account.province()) {
-        return api.pass_on(&call, elsewhere).await;
+        return api.forward(&call, elsewhere).await;
     }
     let (money, agent) = match paid {
         Paid::Cash(money, agent) => (money, agent),
@@ -334,10 +332,6 @@ pub(crate) async fn taken(api: &ApiState, reply: &Reply) -> Answer {
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
     let id: TopUpId = call.id()?;
-    let home: Option<ProvinceId> = id.province();
-    if let Some(elsewhere) = api.elsewhere(home) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let wait = wait_preferred(call.headers());
     let look = |state: &ProvinceState| Found::find(state, id);
     let is_final = |found: &Found| found.final_at.is_some();

@@ -3,7 +3,6 @@
 use axum::extract::State;
 use mpss_core::amount::Yuan;
 use mpss_core::request_error::RequestError;
-use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{AccountId, LogTime, Msisdn, Outcome, ProvinceId, Refusal, Transfer, TransferId, TransferStatus};
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field::{self, Shown};
@@ -18,7 +17,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(make, AccountUse), route!(show, SubscriberLook)]
+    vec![route!(make, AccountUse), route!(show, SubscriberLook).forward_by_id::<TransferId>()]
 }
 
 /// A transfer to be made.
@@ -125,7 +124,7 @@ pub(crate) async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let password = field::password("payment_password", ask.payment_password.reveal())?;
     api.admit(payer.number())?;
     if let Some(elsewhere) = api.home_elsewhere(payer)? {
-        return api.pass_on(&call, elsewhere).await;
+        return api.forward(&call, elsewhere).await;
     }
     let reply = api.home.transfer(call.request(key, &ask), payer, payee, money, password).await?;
     let Outcome::Transfer(id) = reply.outcome else { return Err(unexpected(&reply)) };
@@ -147,9 +146,6 @@ pub(crate) async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answe
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
     let id: TransferId = call.id()?;
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let look =
         |state: &mpss_domain::State| state.transfer(id).map(|transfer| TransferBody::as_of(transfer, state.index()));
     let body = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;

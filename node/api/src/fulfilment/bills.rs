@@ -5,7 +5,6 @@ use axum::extract::State;
 use mpss_core::amount::Yuan;
 use mpss_core::serving::BillStanding;
 use mpss_domain::ProductId;
-use mpss_domain::base::ids::IssuedId;
 use mpss_gateways::sp::BillStatus;
 use mpss_http::validation::field::{self, Shown};
 use mpss_http::{Problem, response};
@@ -17,7 +16,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(query, CatalogueRead)]
+    vec![route!(query, CatalogueRead).forward_by_id::<ProductId>()]
 }
 
 /// A bill as its SP says it is.
@@ -63,9 +62,6 @@ pub(crate) async fn query(State(api): State<ApiState>, call: ApiRequest) -> Answ
     let id: ProductId = call.id()?;
     let text = query.required("number")?;
     let number = field::id("number", text)?;
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let standing = api.serving.query_bill(id, number).await.map_err(|not_done| Problem::from(not_done).of_path())?;
     let BillStanding { status, amount, payer, period, customer: _, being_paid } = standing;
     let status = match status {

@@ -3,7 +3,7 @@
 use axum::extract::State;
 use axum::http::StatusCode;
 use mpss_core::request_error::RequestError;
-use mpss_domain::base::ids::{DrawId, IssuedId};
+use mpss_domain::base::ids::DrawId;
 use mpss_domain::fulfilment::lottery::Draw;
 use mpss_domain::{LogTime, ProductId, Refusal, State as ProvinceState, Verb, command};
 use mpss_http::validation::field::{self, Shown};
@@ -17,7 +17,11 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(set, DrawSet).unmasked(), route!(show, CatalogueRead), route!(cancel, DrawCancel).unmasked()]
+    vec![
+        route!(set, DrawSet).forward_by_id::<ProductId>().unmasked(),
+        route!(show, CatalogueRead).forward_by_id::<ProductId>(),
+        route!(cancel, DrawCancel).forward_by_id::<ProductId>().unmasked(),
+    ]
 }
 
 /// The draw that bets are for.
@@ -82,9 +86,6 @@ pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer
         id: field::id("draw_id", ask.draw_id.as_str())?,
         closes_at: field::time("closes_at", ask.closes_at.as_str())?,
     };
-    if let Some(elsewhere) = api.elsewhere(product.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let verb = Verb::SetDraw(command::SetDraw { product, draw });
     let reply = api.propose(call.request(key, &ask), verb).await.map_err(of_part)?;
     Ok(response::changed(StatusCode::OK, &body(product, draw, None, reply.index), &reply))
@@ -134,9 +135,6 @@ pub(crate) async fn cancel(State(api): State<ApiState>, call: ApiRequest) -> Ans
     let ask: CancelAsk<'_> = call.json()?;
     let draw: DrawId = field::id("draw_id", ask.draw_id.as_str())?;
     let by = call.staff_name()?;
-    if let Some(elsewhere) = api.elsewhere(product.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let verb = Verb::CancelDraw(command::CancelDraw { product, draw, by });
     let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
     let body = CancelledBody { product_id: Shown(product), draw_id: Shown(draw), log_index: reply.index };
@@ -154,9 +152,6 @@ pub(crate) async fn cancel(State(api): State<ApiState>, call: ApiRequest) -> Ans
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
     let product: ProductId = call.id()?;
-    if let Some(elsewhere) = api.elsewhere(product.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let look = |state: &ProvinceState| {
         state.product(product).ok_or(Refusal::ProductNotFound)?;
         let draw = state.draw_of_product(product);

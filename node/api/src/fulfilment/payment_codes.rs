@@ -22,7 +22,7 @@ use crate::api_state::ApiState;
 use crate::orders::order_response::OrderBody;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(issue, AccountUse), route!(place, AccountUse)]
+    vec![route!(issue, AccountUse).forward_by_id::<AccountId>(), route!(place, AccountUse)]
 }
 
 /// A request for a payment code.
@@ -78,9 +78,6 @@ pub(crate) async fn issue(State(api): State<ApiState>, call: ApiRequest) -> Answ
         password: field::password("payment_password", ask.payment_password.reveal())?,
     };
     api.admit(account.bits())?;
-    if let Some(elsewhere) = api.elsewhere(account.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let safe = api.context.pins.as_ref().ok_or_else(|| Problem::edge(EdgeCode::VaultClosed))?;
     let reply = api.home.issue_code(call.request(key, &ask), safe, issue).await.map_err(of_path)?;
     let Outcome::PaymentCode(view) = &reply.outcome else { return Err(unexpected(&reply)) };
@@ -146,7 +143,7 @@ pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Answ
             .map_or(Ok(asked_at), |province| field::province("location", province.as_str()))?,
     };
     if let Some(elsewhere) = api.elsewhere(order.product.province()) {
-        return api.pass_on(&call, elsewhere).await;
+        return api.forward(&call, elsewhere).await;
     }
     // Another code under the same request id is another request; the digits are not written.
     let safe = api.context.pins.as_ref().ok_or_else(|| Problem::edge(EdgeCode::VaultClosed))?;

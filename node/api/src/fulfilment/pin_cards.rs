@@ -6,7 +6,6 @@ use axum::extract::State;
 use axum::http::header::CACHE_CONTROL;
 use axum::http::{HeaderValue, StatusCode};
 use mpss_core::request_error::RequestError;
-use mpss_domain::base::ids::IssuedId;
 use mpss_domain::fulfilment::pin_cards::card::{CardLine, CardNumber, CardResult, NewCard};
 use mpss_domain::{BusinessDay, LogTime, OrderId, Outcome, ProductId, Refusal, State as ProvinceState, Verb, command};
 use mpss_http::validation::field::{self, Shown};
@@ -22,7 +21,11 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::{ApiParts, ApiState};
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(load, CardsLoad).unmasked(), route!(stock, SpLook).unmasked(), route!(reveal, OwnUse)]
+    vec![
+        route!(load, CardsLoad).forward_by_id::<ProductId>().unmasked(),
+        route!(stock, SpLook).forward_by_id::<ProductId>().unmasked(),
+        route!(reveal, OwnUse).forward_by_id::<OrderId>(),
+    ]
 }
 
 /// A batch of cards.
@@ -122,9 +125,6 @@ pub(crate) async fn load(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let (key, id): (_, ProductId) = (call.key()?, call.id()?);
     let ask: LoadAsk<'_> = call.json()?;
     let batch = field::id("batch_id", ask.batch_id.as_str())?;
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let safe = api.pin_safe()?;
     let parts = ask.cards.iter().flat_map(|card| [card.number.as_str(), card.pin.reveal(), card.expires.as_str()]);
     let content = safe.digest(parts);
@@ -178,9 +178,6 @@ pub(crate) struct StockBody {
 pub(crate) async fn stock(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
     let id: ProductId = call.id()?;
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let look = |state: &ProvinceState| {
         state.product(id).is_some().then(|| (state.stock(id).unwrap_or_default(), state.index()))
     };
@@ -260,9 +257,6 @@ pub(crate) async fn reveal(State(api): State<ApiState>, call: ApiRequest) -> Ans
     let ask: RevealAsk<'_> = call.json()?;
     let buyer = field::msisdn("msisdn", ask.msisdn.as_str())?;
     api.admit(buyer.number())?;
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let safe = api.pin_safe()?;
     // A card that does not open is not shown: the order could not be undone any more.
     api.context.replica.read(|state| open(state, id, safe))?;

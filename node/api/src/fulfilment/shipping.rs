@@ -2,7 +2,7 @@
 //! receipt (product specification §3).
 
 use axum::extract::State;
-use mpss_domain::base::ids::{IssuedId, TrackingNumber};
+use mpss_domain::base::ids::TrackingNumber;
 use mpss_domain::fulfilment::shipping;
 use mpss_domain::fulfilment::shipping::{Recipient, Sent, Shipment};
 use mpss_domain::{LogTime, OrderId, Verb, command};
@@ -19,7 +19,10 @@ use crate::api_state::ApiState;
 use crate::orders::order_response::OrderBody;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(ship, OrderSettleDelivery | OwnOrder), route!(receive, OwnUse)]
+    vec![
+        route!(ship, OrderSettleDelivery | OwnOrder).forward_by_id::<OrderId>(),
+        route!(receive, OwnUse).forward_by_id::<OrderId>(),
+    ]
 }
 
 /// The goods of an order.
@@ -112,9 +115,6 @@ pub(crate) async fn ship(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let ask: ShipmentAsk<'_> = call.json()?;
     let carrier = text::text("carrier", ask.carrier.as_str(), shipping::NAME_CHARS_MAX)?;
     let tracking: TrackingNumber = field::id("tracking_number", ask.tracking_number.as_str())?;
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let verb = Verb::RecordShipment(command::RecordShipment { order: id, carrier, tracking });
     let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
     api.order_changed(&reply, id).await
@@ -144,9 +144,6 @@ pub(crate) async fn receive(State(api): State<ApiState>, call: ApiRequest) -> An
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);
     let ask: ReceiptAsk<'_> = call.json()?;
     let buyer = field::msisdn("msisdn", ask.msisdn.as_str())?;
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let verb = Verb::RecordReceipt(command::RecordReceipt { order: id, buyer });
     let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
     api.order_changed(&reply, id).await

@@ -21,7 +21,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::{ApiParts, ApiState};
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(show, OwnUse), route!(check, TicketCheck)]
+    vec![route!(show, OwnUse).forward_by_id::<OrderId>(), route!(check, TicketCheck)]
 }
 
 /// The tickets of an order.
@@ -82,9 +82,6 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let id: OrderId = call.id()?;
     let buyer = field::msisdn("msisdn", query.required("msisdn")?)?;
     api.admit(buyer.number())?;
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let pen = api.pen()?;
     let look = |state: &ProvinceState| {
         let order = state.order(id).ok_or(Refusal::OrderNotFound)?;
@@ -151,7 +148,7 @@ pub(crate) async fn check(State(api): State<ApiState>, call: ApiRequest) -> Answ
     let named = TicketSigner::order_named(ask.code.as_str()).ok_or_else(unsigned)?;
     let province = named.province().ok_or_else(unsigned)?;
     if let Some(elsewhere) = api.elsewhere(Some(province)) {
-        return api.pass_on(&call, elsewhere).await;
+        return api.forward(&call, elsewhere).await;
     }
     let ticket = api.pen()?.read(ask.code.as_str()).ok_or_else(unsigned)?;
     let id = call.request_id(key, &ask);

@@ -77,7 +77,7 @@ pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> An
     let agreed = field::choice("decision", ask.decision.as_str(), &DECISIONS)?;
     api.admit(msisdn.number())?;
     if let Some(elsewhere) = api.home_elsewhere(msisdn)? {
-        return api.pass_on(&call, elsewhere).await;
+        return api.forward(&call, elsewhere).await;
     }
     // Another code under the same request id is another request.
     let reply = api.home.confirm(call.request(key, &(&ask, code)), msisdn, code, agreed).await?;

@@ -39,10 +39,10 @@ pub(crate) mod order_response;
 pub(super) fn routes() -> Vec<Route> {
     vec![
         route!(place, AccountUse),
-        route!(show, OrderLook),
-        route!(reverse, OrderReverse | OwnOrder),
-        route!(refund, OrderRefund | OwnOrder),
-        route!(deliver, OrderSettleDelivery | OwnOrder),
+        route!(show, OrderLook).forward_by_id::<OrderId>(),
+        route!(reverse, OrderReverse | OwnOrder).forward_by_id::<OrderId>(),
+        route!(refund, OrderRefund | OwnOrder).forward_by_id::<OrderId>(),
+        route!(deliver, OrderSettleDelivery | OwnOrder).forward_by_id::<OrderId>(),
     ]
 }
 
@@ -219,7 +219,7 @@ pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Answ
     let order = ask.understood(call.forwarded_by().unwrap_or_else(|| api.here()))?;
     api.admit(order.msisdn.number())?;
     if let Some(elsewhere) = api.elsewhere(order.product.province()) {
-        return api.pass_on(&call, elsewhere).await;
+        return api.forward(&call, elsewhere).await;
     }
     let reply = api.serving.place_order(call.request(key, &ask), order).await?;
     let Outcome::Order(id) = reply.outcome else { return Err(unexpected(&reply)) };
@@ -246,9 +246,6 @@ pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Answ
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
     let id: OrderId = call.id()?;
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let wait = wait_preferred(call.headers());
     let (found, index) = api.order_now(id, wait.unwrap_or_default()).await?;
     let mut response = response::found(&found.now(index));
@@ -289,9 +286,6 @@ pub(crate) async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> An
     let ask: ReversalAsk<'_> = call.json()?;
     let note = text::text("reason", ask.reason.as_str(), text::REASON_CHARS_MAX)?;
     let reason = if call.staff()?.sp.is_some() { ReversalReason::SpAsked } else { ReversalReason::Requested };
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let reply = api.serving.reverse_order(call.request(key, &ask), id, reason, note).await.map_err(of_path)?;
     api.order_changed(&reply, id).await
 }
@@ -338,9 +332,6 @@ pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> Ans
     let ask: RefundAsk<'_> = call.json()?;
     let money = amount("amount", ask.amount.as_str())?;
     let note = text::text("reason", ask.reason.as_str(), text::REASON_CHARS_MAX)?;
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let reply = api.serving.refund_order(call.request(key, &ask), id, money, note).await.map_err(of_path)?;
     let Outcome::Refund(_, refund) = reply.outcome else { return Err(unexpected(&reply)) };
     let found = api.order_of(&reply, id).await?;
@@ -379,9 +370,6 @@ pub(crate) async fn deliver(State(api): State<ApiState>, call: ApiRequest) -> An
     let accepted = field::choice("result", ask.result.as_str(), &[("accepted", true), ("refused", false)])?;
     if let Some(reason) = &ask.reason {
         text::text("reason", reason.as_str(), text::REASON_CHARS_MAX)?;
-    }
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
     }
     // The command skips unknown orders, so it would wait for an approval in vain.
     let is_known = api.context.replica.read_linearizable_about(id, |state| state.order(id).is_some()).await;

@@ -30,12 +30,12 @@ pub(super) fn routes() -> Vec<Route> {
     vec![
         route!(upload, ProductUpload).unmasked(),
         route!(list, GoodsLook).unmasked(),
-        route!(show, SpLook).unmasked(),
-        route!(change, ProductUpload).unmasked(),
-        route!(review, ProductReview),
-        route!(publish, ProductPublish),
-        route!(withdraw, ProductWithdraw),
-        route!(delete, ProductDelete),
+        route!(show, SpLook).forward_by_id::<ProductId>().unmasked(),
+        route!(change, ProductUpload).forward_by_id::<ProductId>().unmasked(),
+        route!(review, ProductReview).forward_by_id::<ProductId>(),
+        route!(publish, ProductPublish).forward_by_id::<ProductId>(),
+        route!(withdraw, ProductWithdraw).forward_by_id::<ProductId>(),
+        route!(delete, ProductDelete).forward_by_id::<ProductId>(),
     ]
 }
 
@@ -241,9 +241,7 @@ pub(crate) async fn upload(State(api): State<ApiState>, call: ApiRequest) -> Ans
     let key = call.key()?;
     let ask: UploadAsk<'_> = call.json()?;
     let terms = ask.understand()?;
-    if let Some(elsewhere) = api.elsewhere(terms.sp.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
+    api.check_province(terms.sp.province())?;
     record(&api, call.request(key, &ask), &ask, call.staff_name()?).await
 }
 
@@ -261,9 +259,6 @@ pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Ans
     let (key, id): (_, ProductId) = (call.key()?, call.id()?);
     let ask: UploadAsk<'_> = call.json()?;
     let (terms, by) = (ask.understand()?, call.staff_name()?);
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let verb = Verb::UploadProduct(command::UploadProduct {
         target: command::UploadTarget::Existing(id),
         terms: terms.clone(),
@@ -293,9 +288,6 @@ fn missing_product(problem: Problem) -> Problem {
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
     let id: ProductId = call.id()?;
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let look = |state: &mpss_domain::State| state.listed_product(id).cloned().map(|product| (product, state.index()));
     let found = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
     let (product, index) = found.ok_or_else(|| Problem::refused(Refusal::ProductNotFound).of_path())?;
@@ -400,8 +392,7 @@ pub(crate) async fn review(State(api): State<ApiState>, call: ApiRequest) -> Ans
     let by = call.staff_name()?;
     let status = if approve { ProductStatus::Approved.name() } else { "rejected" };
     let request = call.request(key, &ask);
-    step(&api, &call, request, product, Verb::ReviewProduct(command::ReviewProduct { product, rejected, by }), status)
-        .await
+    step(&api, request, product, Verb::ReviewProduct(command::ReviewProduct { product, rejected, by }), status).await
 }
 
 /// Publish an approved product (上架).
@@ -416,7 +407,6 @@ pub(crate) async fn publish(State(api): State<ApiState>, call: ApiRequest) -> An
     let request = call.request(key, &());
     step(
         &api,
-        &call,
         request,
         product,
         Verb::PublishProduct(command::PublishProduct { product }),
@@ -437,7 +427,6 @@ pub(crate) async fn withdraw(State(api): State<ApiState>, call: ApiRequest) -> A
     let request = call.request(key, &());
     step(
         &api,
-        &call,
         request,
         product,
         Verb::WithdrawProduct(command::WithdrawProduct { product }),
@@ -458,29 +447,12 @@ pub(crate) async fn delete(State(api): State<ApiState>, call: ApiRequest) -> Ans
     let (key, product): (_, ProductId) = (call.key()?, call.id()?);
     call.no_body()?;
     let request = call.request(key, &());
-    step(
-        &api,
-        &call,
-        request,
-        product,
-        Verb::DeleteProduct(command::DeleteProduct { product }),
-        ProductStatus::Deleted.name(),
-    )
-    .await
+    step(&api, request, product, Verb::DeleteProduct(command::DeleteProduct { product }), ProductStatus::Deleted.name())
+        .await
 }
 
 /// One step of a product's life: the status after it is known from the step itself.
-async fn step(
-    api: &ApiState,
-    call: &ApiRequest,
-    request: CallerRequest,
-    product: ProductId,
-    verb: Verb,
-    status: &'static str,
-) -> Answer {
-    if let Some(elsewhere) = api.elsewhere(product.province()) {
-        return api.pass_on(call, elsewhere).await;
-    }
+async fn step(api: &ApiState, request: CallerRequest, product: ProductId, verb: Verb, status: &'static str) -> Answer {
     let reply = api.propose(request, verb).await.map_err(Problem::of_path)?;
     let body = ProductMoved { product_id: Shown(product), status, log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))

@@ -36,7 +36,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     };
     let after: u64 = query.get("after").map_or(Ok(0), number)?;
     if !api.here().is_national() {
-        return api.pass_on(&call, ProvinceId::NATIONAL).await;
+        return api.forward(&call, ProvinceId::NATIONAL).await;
     }
     let look = |state: &ProvinceState| ChangesBody::of(state, after, limit);
     Ok(response::found(&api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?))

@@ -6,7 +6,6 @@ use axum::http::StatusCode;
 use mpss_core::amount::Yuan;
 use mpss_core::home::ConfirmBinding;
 use mpss_core::request_error::RequestError;
-use mpss_domain::base::ids::IssuedId;
 use mpss_domain::rails::funding::{Binding, BindingStatus, Card};
 use mpss_domain::{AccountId, BindingId, BindingRequestId, Msisdn, Outcome, Refusal, State as ProvinceState, TopUpId};
 use mpss_http::validation::amount::amount;
@@ -26,10 +25,10 @@ use crate::api_state::ApiState;
 pub(crate) fn routes() -> Vec<Route> {
     vec![
         route!(bind, Credential::Bank),
-        route!(show, Credential::Bank),
-        route!(unbind, Credential::Bank),
-        route!(freeze, Credential::Bank),
-        route!(unfreeze, Credential::Bank),
+        route!(show, Credential::Bank).forward_by_id::<BindingId>(),
+        route!(unbind, Credential::Bank).forward_by_id::<BindingId>(),
+        route!(freeze, Credential::Bank).forward_by_id::<BindingId>(),
+        route!(unfreeze, Credential::Bank).forward_by_id::<BindingId>(),
         route!(push, Credential::Bank),
         route!(confirm, AccountUse),
     ]
@@ -156,7 +155,7 @@ pub(crate) async fn bind(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let binding_request =
         ask.wish_id.as_ref().map(|id| field::id::<BindingRequestId>("wish_id", id.as_str())).transpose()?;
     if let Some(elsewhere) = api.home_elsewhere(msisdn)? {
-        return api.pass_on(&call, elsewhere).await;
+        return api.forward(&call, elsewhere).await;
     }
     let request = call.request(key, &ask);
     let reply = match binding_request {
@@ -196,9 +195,6 @@ fn of_binding_request(not_done: RequestError) -> Problem {
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
     let id: BindingId = call.id()?;
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let look = |state: &ProvinceState| state.binding(id).map(|binding| BindingBody::new(binding, state.index()));
     let found = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
     Ok(response::found(&found.ok_or_else(|| Problem::refused(Refusal::BindingNotFound).of_path())?))
@@ -217,9 +213,6 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
 pub(crate) async fn unbind(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, id): (_, BindingId) = (call.key()?, call.id()?);
     call.no_body()?;
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let reply = api.home.unbind_card(call.request(key, &()), id).await.map_err(of_path)?;
     let body = BindingEndedBody { binding_id: Shown(id), log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))
@@ -284,7 +277,7 @@ pub(crate) async fn push(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let money = amount("amount", ask.amount.as_str())?;
     let reference = ask.bank_reference.as_ref().map(|text| text::code("bank_reference", text.as_str())).transpose()?;
     if let Some(elsewhere) = api.home_elsewhere(msisdn)? {
-        return api.pass_on(&call, elsewhere).await;
+        return api.forward(&call, elsewhere).await;
     }
     let reply = api.home.push_top_up(call.request(key, &ask), msisdn, money, reference).await?;
     let Outcome::ToppedUp { top_up, amount, .. } = reply.outcome else { return Err(unexpected(&reply)) };
@@ -318,9 +311,6 @@ pub(crate) async fn freeze(State(api): State<ApiState>, call: ApiRequest) -> Ans
     let (key, id): (_, BindingId) = (call.key()?, call.id()?);
     let ask: FreezeAsk<'_> = call.json()?;
     let until = ask.until.as_ref().map(|text| field::time("until", text.as_str())).transpose()?;
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let account = account_on(&api, id).await?;
     let reply = api.home.freeze_by_office(call.request(key, &ask), account, until, "bank").await?;
     account_answer(&api, StatusCode::OK, &reply).await
@@ -340,9 +330,6 @@ pub(crate) async fn freeze(State(api): State<ApiState>, call: ApiRequest) -> Ans
 pub(crate) async fn unfreeze(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, id): (_, BindingId) = (call.key()?, call.id()?);
     call.no_body()?;
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let account = account_on(&api, id).await?;
     let reply = api.home.unfreeze_by_office(call.request(key, &()), account, "bank").await?;
     account_answer(&api, StatusCode::OK, &reply).await
@@ -406,7 +393,7 @@ pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> An
     };
     api.admit(confirm.msisdn.number())?;
     if let Some(elsewhere) = api.home_elsewhere(confirm.msisdn)? {
-        return api.pass_on(&call, elsewhere).await;
+        return api.forward(&call, elsewhere).await;
     }
     let reply = api.home.confirm_binding(call.request(key, &ask), confirm).await?;
     account_answer(&api, StatusCode::CREATED, &reply).await

@@ -17,7 +17,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(show, OwnUse)]
+    vec![route!(show, OwnUse).forward_by_id::<AccountId>()]
 }
 
 /// Balance of a bound card.
@@ -62,9 +62,6 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     call.query(&[])?;
     let id: AccountId = call.id()?;
     api.admit(id.bits())?;
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let found = api.context.replica.read_linearizable(|state| card_of(state, id)).await.map_err(RequestError::from)?;
     let card = found.map_err(|refusal| Problem::refused(refusal).of_path())?;
     let bank = api.context.rails.bank.clone().ok_or_else(|| Problem::refused(Refusal::RailUnavailable))?;

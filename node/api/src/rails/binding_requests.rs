@@ -6,7 +6,6 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use mpss_core::home::RequestedCard;
 use mpss_core::request_error::RequestError;
-use mpss_domain::base::ids::IssuedId;
 use mpss_domain::rails::binding_request::{BindingRequest, BindingRequestRefusal, BindingRequestStatus};
 use mpss_domain::{BindingId, BindingRequestId, LogTime, Msisdn, Outcome, Refusal, State as ProvinceState};
 use mpss_http::validation::field::{self, Shown};
@@ -24,7 +23,11 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(refuse, Credential::Bank), route!(ask, OwnUse), route!(show, SubscriberLook)]
+    vec![
+        route!(refuse, Credential::Bank).forward_by_id::<BindingRequestId>(),
+        route!(ask, OwnUse),
+        route!(show, SubscriberLook).forward_by_id::<BindingRequestId>(),
+    ]
 }
 
 /// A card-binding request (绑卡申请).
@@ -131,7 +134,7 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
     api.check_number(&call, msisdn)?;
     api.admit(msisdn.number())?;
     if let Some(elsewhere) = api.home_elsewhere(msisdn)? {
-        return api.pass_on(&call, elsewhere).await;
+        return api.forward(&call, elsewhere).await;
     }
     if api.context.rails.bank_notices.is_none() {
         return Err(Problem::refused(Refusal::RailUnavailable));
@@ -159,9 +162,6 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
     let id: BindingRequestId = call.id()?;
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let look = |state: &ProvinceState| {
         state.binding_request(id).map(|binding_request| BindingRequestBody::new(binding_request, state.index()))
     };
@@ -209,9 +209,6 @@ pub(crate) async fn refuse(State(api): State<ApiState>, call: ApiRequest) -> Ans
     let (key, id): (_, BindingRequestId) = (call.key()?, call.id()?);
     let ask: RefuseAsk<'_> = call.json()?;
     let why = field::choice("reason", ask.reason.as_str(), &BindingRequestRefusal::ALL.map(|why| (why.name(), why)))?;
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let reply = api.home.refuse_binding_request(call.request(key, &ask), id, why).await.map_err(of_path)?;
     let body = BindingRequestRefusedBody { wish_id: Shown(id), reason: why.name(), log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))

@@ -3,7 +3,6 @@
 use axum::extract::State;
 use axum::http::StatusCode;
 use mpss_domain::BindingId;
-use mpss_domain::base::ids::IssuedId;
 use mpss_http::response;
 use mpss_http::validation::field::Shown;
 use mpss_http::validation::json::Str;
@@ -18,7 +17,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(change, Credential::Bank)]
+    vec![route!(change, Credential::Bank).forward_by_id::<BindingId>()]
 }
 
 /// The card from now on.
@@ -60,9 +59,6 @@ pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Ans
     let (key, id): (_, BindingId) = (call.key()?, call.id()?);
     let ask: ChangeAsk<'_> = call.json()?;
     let card = card(&ask.bank, &ask.card_token, &ask.card_last_four, &ask.mode)?;
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let reply = api.home.change_card(call.request(key, &ask), id, card).await.map_err(of_path)?;
     let body = CardChangedBody {
         binding_id: Shown(id),

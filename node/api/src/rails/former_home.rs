@@ -21,7 +21,7 @@ use serde::Deserialize;
 
 use crate::api_request::ApiRequest;
 use crate::api_state::ApiParts;
-use crate::forward as pass_on;
+use crate::forward;
 
 /// Says that a request is for the home of before, which must not pass it on.
 pub(crate) static FORMER_HOME: HeaderName = HeaderName::from_static("mpss-former-home");
@@ -66,7 +66,7 @@ impl ApiParts {
         }
         // A number that was ported to another operator stays at home, and with it what was paid before.
         if let Some(elsewhere) = self.elsewhere(self.belonging(msisdn)?.map(|belonging| belonging.home)) {
-            return self.pass_on(call, elsewhere).await.map(Some);
+            return self.forward(call, elsewhere).await.map(Some);
         }
         let former = self.context.replica.read(|state| state.former_homes(msisdn));
         if former.is_empty() {
@@ -79,7 +79,7 @@ impl ApiParts {
         for home in former {
             let reply = self.reply_of(call, home, Some((FORMER_HOME.as_str(), "1"))).await?;
             if has_it(&reply) {
-                return pass_on::answer(reply).map(Some);
+                return forward::answer(reply).map(Some);
             }
         }
         Ok(None)

@@ -5,7 +5,7 @@
 use axum::extract::State;
 use axum::http::StatusCode;
 use mpss_core::request_error::RequestError;
-use mpss_domain::base::ids::{IssuedId, SpKeyId};
+use mpss_domain::base::ids::SpKeyId;
 use mpss_domain::sps::keys::{SetSpKey, SpKey, SpKeyAlgorithm, SpKeyMaterial};
 use mpss_domain::{LogTime, Outcome, Refusal, SpId, Verb, command};
 use mpss_http::validation::field::{self, Shown};
@@ -22,7 +22,11 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::{ApiParts, ApiState};
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(set, SpKeySet).unmasked(), route!(list, SpLook).unmasked(), route!(end, SpKeyEnd).unmasked()]
+    vec![
+        route!(set, SpKeySet).forward_by_id::<SpId>().unmasked(),
+        route!(list, SpLook).forward_by_id::<SpId>().unmasked(),
+        route!(end, SpKeyEnd).forward_by_id::<SpId>().unmasked(),
+    ]
 }
 
 /// Characters of the secret of the ISAG's header, at least and at most.
@@ -227,9 +231,6 @@ pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer
     let algorithm = field::choice("algorithm", ask.algorithm.as_str(), &ALGORITHMS)?;
     let time = |field, text: &Option<Str<'_>>| text.as_ref().map(|text| field::time(field, text.as_str())).transpose();
     let (good_from, good_until) = (time("good_from", &ask.good_from)?, time("good_until", &ask.good_until)?);
-    if let Some(elsewhere) = api.elsewhere(sp.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let material = api.material(sp, key, algorithm, &ask)?;
     let verb = Verb::SetSpKey(Box::new(SetSpKey { sp, key, algorithm, material, good_from, good_until }));
     let reply = api.propose(call.request(request, &ask), verb).await.map_err(Problem::of_path)?;
@@ -249,9 +250,6 @@ pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer
 pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
     let sp: SpId = call.id()?;
-    if let Some(elsewhere) = api.elsewhere(sp.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let wall = api.wall();
     let look = |state: &mpss_domain::State| {
         state.sp(sp)?;
@@ -287,9 +285,6 @@ pub(crate) async fn end(State(api): State<ApiState>, call: ApiRequest) -> Answer
     let (request, sp): (_, SpId) = (call.key()?, call.id()?);
     let ask: EndKeyAsk<'_> = call.json()?;
     let key = key_id(ask.key_id.as_str())?;
-    if let Some(elsewhere) = api.elsewhere(sp.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let reply = api
         .propose(call.request(request, &ask), Verb::EndSpKey(command::EndSpKey { sp, key }))
         .await

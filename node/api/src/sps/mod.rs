@@ -27,9 +27,9 @@ pub(super) fn routes() -> Vec<Route> {
     vec![
         route!(admit, SpAdd).unmasked(),
         route!(list, GoodsLook).unmasked(),
-        route!(show, SpLook).unmasked(),
-        route!(suspend, SpSuspend),
-        route!(resume, SpResume),
+        route!(show, SpLook).forward_by_id::<SpId>().unmasked(),
+        route!(suspend, SpSuspend).forward_by_id::<SpId>(),
+        route!(resume, SpResume).forward_by_id::<SpId>(),
     ]
 }
 
@@ -176,9 +176,6 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answe
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
     let id: SpId = call.id()?;
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let found = api
         .context
         .replica
@@ -227,9 +224,6 @@ pub(crate) async fn resume(State(api): State<ApiState>, call: ApiRequest) -> Ans
 async fn set_suspended(api: ApiState, call: ApiRequest, suspended: bool) -> Answer {
     let (key, sp): (_, SpId) = (call.key()?, call.id()?);
     call.no_body()?;
-    if let Some(elsewhere) = api.elsewhere(sp.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let verb = Verb::SetSpSuspended(command::SetSpSuspended { sp, suspended });
     let reply = api.propose(call.request(key, &()), verb).await.map_err(Problem::of_path)?;
     let body = SpMoved { sp_id: Shown(sp), status: status(suspended), log_index: reply.index };

@@ -65,7 +65,7 @@ async fn begin(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let password = field::password("payment_password", ask.payment_password.reveal())?;
     api.admit(msisdn.number())?;
     if let Some(elsewhere) = api.home_elsewhere(msisdn)? {
-        return api.pass_on(&call, elsewhere).await;
+        return api.forward(&call, elsewhere).await;
     }
     let version = api.home.sign_in(call.caller.clone(), msisdn, password).await?;
     Ok(response::found(&NewSession::of(&api, SessionOf::Subscriber(msisdn, version))))

@@ -180,3 +180,26 @@ async fn staff_and_channel_requests_for_another_province_are_refused() {
     }
     assert!(shop.elsewhere.calls().is_empty());
 }
+
+#[tokio::test(start_paused = true)]
+async fn every_route_with_a_foreign_id_forwards_or_refuses_staff() {
+    // Only the province itself has the first two. The handlers of the others forward after checking for a cash agent.
+    let exempt = ["/v1/acts/", "/v1/payout-files/", "/v1/accounts/{id}/close", "/v1/accounts/{id}/top-ups"];
+    let (shop, document) = (Shop::open().await, openapi::described());
+    let mut checked = 0;
+    for (template, item) in document["paths"].as_object().unwrap() {
+        for method in ["GET", "POST", "PUT", "PATCH"] {
+            let operation = &item[method.to_lowercase()];
+            let id = operation["parameters"].as_array().into_iter().flatten().find(|found| found["name"] == "id");
+            let Some(id) = id.and_then(|id| id["example"].as_str()).filter(|id| id.contains("-44-")) else { continue };
+            if operation["x-mpss-act"][0] == "partner.call" || exempt.iter().any(|path| template.starts_with(path)) {
+                continue;
+            }
+            let path = template.replace("{id}", &id.replace("-44-", "-51-")).replace("{day}", "2026-01-01");
+            let body = shop.ask(Asking::change(method, path, "k", &json!({}))).await.json();
+            assert!(body["code"] == "elsewhere" || body["code"] == "not_your_province", "{method} {template}: {body}");
+            checked += 1;
+        }
+    }
+    assert!(checked > 40, "{checked}");
+}

@@ -4,7 +4,6 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use mpss_core::caller::CallerRequest;
 use mpss_domain::accounting::balancing::{Adjustment, AdjustmentStatus, DECISIONS_MAX, Decision, Way};
-use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command::{Adjust, DecideAdjustment, ReverseAdjustment};
 use mpss_domain::{AdjustmentId, Outcome, Refusal, Reply, Verb};
 use mpss_http::validation::{field, text};
@@ -23,9 +22,9 @@ pub(super) fn routes() -> Vec<Route> {
     vec![
         route!(make, ReconAdjust).unmasked(),
         route!(list, AccountingRead).unmasked(),
-        route!(show, AccountingRead).unmasked(),
-        route!(decide, ReconApprove).unmasked(),
-        route!(reverse, ReconAdjust).unmasked(),
+        route!(show, AccountingRead).forward_by_id::<AdjustmentId>().unmasked(),
+        route!(decide, ReconApprove).forward_by_id::<AdjustmentId>().unmasked(),
+        route!(reverse, ReconAdjust).forward_by_id::<AdjustmentId>().unmasked(),
     ]
 }
 
@@ -212,9 +211,6 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (id, _): (AdjustmentId, _) = (call.id()?, call.query(&[])?);
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let state = rows::newest(&api).await?;
     let row = state.adjustment(id).ok_or_else(|| Problem::not_found(Refusal::AdjustmentNotFound))?;
     Ok(response::found(&AdjustmentBody::of(row)))
@@ -232,9 +228,6 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, adjustment, ask): (_, AdjustmentId, DecisionAsk) = (call.key()?, call.id()?, call.json()?);
     let (approved, by) = (ask.approves()?, call.staff_name()?);
-    if let Some(elsewhere) = api.elsewhere(adjustment.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let verb = Verb::DecideAdjustment(DecideAdjustment { adjustment, approved, by });
     let (decided, reply) = adjusted(&api, call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
     let status = match (decided.id == adjustment, approved) {
@@ -267,9 +260,6 @@ struct ReversalAsk {
 async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, adjustment, ask): (_, AdjustmentId, ReversalAsk) = (call.key()?, call.id()?, call.json()?);
     let (note, by) = (note(ask.note.as_deref())?, call.staff_name()?);
-    if let Some(elsewhere) = api.elsewhere(adjustment.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let verb = Verb::ReverseAdjustment(ReverseAdjustment { adjustment, note, by });
     adjusted(&api, call.request(key, &ask), verb).await.map(made).map_err(Problem::of_path)
 }

@@ -4,7 +4,6 @@ use axum::extract::State;
 use mpss_core::accounting::differences::{Filter, ways_of};
 use mpss_domain::accounting::balancing::{Difference, DifferenceStatus, Side, Way};
 use mpss_domain::accounting::reconciliation::Class;
-use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{DifferenceId, Msisdn, Refusal, State as ProvinceState};
 use mpss_http::validation::field;
 use mpss_http::{Problem, response};
@@ -17,7 +16,10 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(list, AccountingRead).unmasked(), route!(show, AccountingRead).unmasked()]
+    vec![
+        route!(list, AccountingRead).unmasked(),
+        route!(show, AccountingRead).forward_by_id::<DifferenceId>().unmasked(),
+    ]
 }
 
 /// Something that two books do not agree on (差错).
@@ -204,9 +206,6 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (id, _): (DifferenceId, _) = (call.id()?, call.query(&[])?);
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let state = rows::newest(&api).await?;
     let row = state.difference(id).ok_or_else(|| Problem::not_found(Refusal::DifferenceNotFound))?;
     Ok(response::found(&DifferenceBody::of(&state, row)))

@@ -6,7 +6,6 @@ use axum::http::StatusCode;
 use mpss_core::caller::CallerRequest;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::settlement::{Settlement, SettlementStatus};
-use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command::{DecideSettlement, Settle};
 use mpss_domain::{Outcome, Refusal, Reply, SettlementId, State as ProvinceState, Verb};
 use mpss_http::query::Query;
@@ -30,8 +29,8 @@ pub(super) fn routes() -> Vec<Route> {
     let own = vec![
         route!(make, SettlementMake).unmasked(),
         route!(list, AccountingRead).unmasked(),
-        route!(show, AccountingRead | SpOwn).unmasked(),
-        route!(decide, SettlementApprove).unmasked(),
+        route!(show, AccountingRead | SpOwn).forward_by_id::<SettlementId>().unmasked(),
+        route!(decide, SettlementApprove).forward_by_id::<SettlementId>().unmasked(),
     ];
     [own, statements::routes(), payouts::routes(), sp_api::routes()].into_iter().flatten().collect()
 }
@@ -241,9 +240,6 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (id, _): (SettlementId, _) = (call.id()?, call.query(&[])?);
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     Ok(response::found(&SettlementBody::of(&call, found(&rows::newest(&api).await?, id)?)))
 }
 
@@ -256,9 +252,6 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, settlement, ask): (_, SettlementId, DecisionAsk) = (call.key()?, call.id()?, call.json()?);
     let (approved, by) = (ask.approves()?, call.staff_name()?);
-    if let Some(elsewhere) = api.elsewhere(settlement.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let verb = Verb::DecideSettlement(DecideSettlement { settlement, approved, by });
     let (row, reply) = settled(&api, call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
     let status = if approved { SettlementStatus::Approved } else { SettlementStatus::Rejected };

@@ -5,7 +5,6 @@ use axum::http::header::{CACHE_CONTROL, ETAG};
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use mpss_core::accounting::payout_files;
 use mpss_domain::accounting::settlement::{PAYOUTS_MAX, PayoutFormat, SettlementStatus};
-use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command::{InstructPayouts, RecordPayout};
 use mpss_domain::{Outcome, PayoutFileId, Refusal, Reply, SettlementId, State as ProvinceState, Verb};
 use mpss_http::validation::field;
@@ -25,7 +24,7 @@ pub(super) fn routes() -> Vec<Route> {
     vec![
         route!(instruct, PayoutRelease).unmasked(),
         route!(show, PayoutRelease).unmasked(),
-        route!(record, PayoutRelease).unmasked(),
+        route!(record, PayoutRelease).forward_by_id::<SettlementId>().unmasked(),
     ]
 }
 
@@ -194,9 +193,6 @@ async fn record(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, settlement, ask): (_, SettlementId, ResultAsk) = (call.key()?, call.id()?, call.json()?);
     let results = [SettlementStatus::Paid, SettlementStatus::Returned];
     let (status, by) = (rows::word("result", &ask.result, &results, SettlementStatus::name)?, call.staff_name()?);
-    if let Some(elsewhere) = api.elsewhere(settlement.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let verb = Verb::RecordPayout(RecordPayout { settlement, paid: status == SettlementStatus::Paid, by });
     let (row, reply) = super::settled(&api, call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
     Ok(response::changed(

@@ -3,7 +3,6 @@
 use axum::extract::State;
 use mpss_core::accounting::statements::Statement;
 use mpss_domain::accounting::Counterparty;
-use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{Refusal, SettlementId, SpId};
 use mpss_http::Problem;
 
@@ -13,7 +12,10 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(show, AccountingRead | SpOwn).unmasked(), route!(show_day, AccountingRead | SpOwn).unmasked()]
+    vec![
+        route!(show, AccountingRead | SpOwn).forward_by_id::<SettlementId>().unmasked(),
+        route!(show_day, AccountingRead | SpOwn).forward_by_id::<SpId>().unmasked(),
+    ]
 }
 
 /// The statement of settlement `id`; for `reader` only when it is that SP's own.
@@ -49,9 +51,6 @@ pub(super) async fn of_day(api: &ApiState, call: &ApiRequest, sp: SpId) -> Answe
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (id, _): (SettlementId, _) = (call.id()?, call.query(&[])?);
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     of_settlement(&api, id, None).await
 }
 
@@ -66,8 +65,5 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 )]
 async fn show_day(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (sp, _): (SpId, _) = (call.id()?, call.query(&[])?);
-    if let Some(elsewhere) = api.elsewhere(sp.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     of_day(&api, &call, sp).await
 }

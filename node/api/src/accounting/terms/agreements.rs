@@ -24,9 +24,9 @@ use crate::api_state::ApiState;
 pub(super) fn routes() -> Vec<Route> {
     vec![
         route!(list, AccountingRead).unmasked(),
-        route!(show, AccountingRead).unmasked(),
-        route!(set, AgreementMake).unmasked(),
-        route!(decide, AgreementApprove).unmasked(),
+        route!(show, AccountingRead).forward_by_counterparty().unmasked(),
+        route!(set, AgreementMake).forward_by_counterparty().unmasked(),
+        route!(decide, AgreementApprove).forward_by_counterparty().unmasked(),
     ]
 }
 

@@ -19,9 +19,9 @@ use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        route!(show, AccountingRead | SpOwn).unmasked(),
-        route!(set, AgreementMake).unmasked(),
-        route!(decide, AgreementApprove).unmasked(),
+        route!(show, AccountingRead | SpOwn).forward_by_id::<SpId>().unmasked(),
+        route!(set, AgreementMake).forward_by_id::<SpId>().unmasked(),
+        route!(decide, AgreementApprove).forward_by_id::<SpId>().unmasked(),
     ]
 }
 

@@ -4,10 +4,9 @@
 use axum::http::StatusCode;
 use mpss_core::request_error::accepted;
 use mpss_domain::accounting::Counterparty;
-use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command::DecideAct;
 use mpss_domain::staff::{ActStatus, AskedAct};
-use mpss_domain::{ActId, LayoutName, Outcome, ProvinceId, Refusal, SpId, State, Verb};
+use mpss_domain::{ActId, LayoutName, Outcome, Refusal, SpId, State, Verb};
 use mpss_http::validation::field;
 use mpss_http::{Problem, response};
 use serde::{Deserialize, Serialize};
@@ -69,10 +68,6 @@ impl Terms {
         }
     }
 
-    fn province(&self) -> Option<ProvinceId> {
-        self.sp()?.province()
-    }
-
     /// The newest state, which knows the SP that the path names.
     async fn state(&self, api: &ApiState) -> Result<State, Problem> {
         let state = rows::newest(api).await?;
@@ -90,9 +85,6 @@ impl Terms {
         look: impl FnOnce(&State) -> Result<Value, Refusal>,
     ) -> Answer {
         call.query(&[])?;
-        if let Some(elsewhere) = api.elsewhere(self.province()) {
-            return api.pass_on(call, elsewhere).await;
-        }
         Ok(response::found(&look(&self.state(api).await?).map_err(Problem::not_found)?))
     }
 
@@ -105,9 +97,6 @@ impl Terms {
         make: impl FnOnce(&State) -> Result<Verb, Problem>,
     ) -> Answer {
         let key = call.key()?;
-        if let Some(elsewhere) = api.elsewhere(self.province()) {
-            return api.pass_on(call, elsewhere).await;
-        }
         let verb = make(&self.state(api).await?)?;
         let reply = api.context.propose(&call.request(key, ask), verb).await?;
         let Outcome::ActWaits(act) = reply.outcome else { return Err(unexpected(&accepted(reply)?)) };
@@ -121,9 +110,6 @@ impl Terms {
         let (key, ask) = (call.key()?, call.json::<ApprovalAsk>()?);
         let (approved, by) = (checker::approves(&ask.decision)?, call.staff()?.actor);
         let named: Option<ActId> = ask.act_id.as_deref().map(|id| field::id("act_id", id)).transpose()?;
-        if let Some(elsewhere) = api.elsewhere(self.province()) {
-            return api.pass_on(call, elsewhere).await;
-        }
         let state = self.state(api).await?;
         let is_about = |row: &&AskedAct| Terms::changed_by(&row.verb()).is_some_and(|(terms, _)| terms == self);
         let acts: Vec<_> =

@@ -6,7 +6,7 @@ use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::settlement::PayoutAccount;
 use mpss_domain::command::SetPayoutAccount;
 use mpss_domain::sps::admission::SettlementAccount;
-use mpss_domain::{Refusal, State as ProvinceState, Verb};
+use mpss_domain::{Refusal, SpId, State as ProvinceState, Verb};
 use mpss_http::validation::json::Secret;
 use mpss_http::validation::{field, text};
 use mpss_http::{EdgeCode, Problem};
@@ -22,12 +22,12 @@ use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        route!(show_of_sp, AccountingRead | SpOwn).unmasked(),
-        route!(set_of_sp, AgreementMake).unmasked(),
-        route!(decide_of_sp, AgreementApprove).unmasked(),
-        route!(show, AccountingRead).unmasked(),
-        route!(set, AgreementMake).unmasked(),
-        route!(decide, AgreementApprove).unmasked(),
+        route!(show_of_sp, AccountingRead | SpOwn).forward_by_id::<SpId>().unmasked(),
+        route!(set_of_sp, AgreementMake).forward_by_id::<SpId>().unmasked(),
+        route!(decide_of_sp, AgreementApprove).forward_by_id::<SpId>().unmasked(),
+        route!(show, AccountingRead).forward_by_counterparty().unmasked(),
+        route!(set, AgreementMake).forward_by_counterparty().unmasked(),
+        route!(decide, AgreementApprove).forward_by_counterparty().unmasked(),
     ]
 }
 

@@ -7,7 +7,6 @@ use axum::http::header::CONTENT_TYPE;
 use futures::StreamExt as _;
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::{RequestError, accepted};
-use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command;
 use mpss_domain::fulfilment::lottery::awards::AwardStatus;
 use mpss_domain::{AwardId, Outcome, Refusal, SpId, Verb};
@@ -25,7 +24,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(send, AwardAsk).unmasked()]
+    vec![route!(send, AwardAsk).forward_by_id::<SpId>().unmasked()]
 }
 
 /// Lines of a file that are under way at once: they share log entries.
@@ -108,9 +107,6 @@ pub(crate) async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answe
     call.query(&[])?;
     let by = call.staff_name()?;
     call.media_type("text/csv")?;
-    if let Some(elsewhere) = api.elsewhere(sp.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let known =
         api.context.replica.read_linearizable(|state| state.sp(sp).is_some()).await.map_err(RequestError::from)?;
     if !known {

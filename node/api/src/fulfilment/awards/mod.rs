@@ -32,7 +32,11 @@ pub(crate) mod pool;
 pub(crate) mod prizes;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(ask, AwardAsk).unmasked(), route!(show, AwardLook), route!(decide, AwardDecide)]
+    vec![
+        route!(ask, AwardAsk).unmasked(),
+        route!(show, AwardLook).forward_by_id::<AwardId>(),
+        route!(decide, AwardDecide).forward_by_id::<AwardId>(),
+    ]
 }
 
 /// An award that an SP asks for.
@@ -163,9 +167,7 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
         wanted: field::account_kind("account_kind", ask.account_kind.as_str())?,
         by: call.staff_name()?,
     });
-    if let Some(elsewhere) = api.elsewhere(sp.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
+    api.check_province(sp.province())?;
     let reply = api.propose(call.request(key, &ask), verb).await?;
     let Outcome::Award(id) = reply.outcome else { return Err(unexpected(&reply)) };
     let look = |state: &mpss_domain::State| state.award(id).map(|award| AwardBody::as_of(award, reply.index));
@@ -184,9 +186,6 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
     let id: AwardId = call.id()?;
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let look = |state: &mpss_domain::State| state.award(id).map(|award| AwardBody::as_of(award, state.index()));
     let body = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
     Ok(response::found(&body.ok_or_else(|| Problem::refused(Refusal::AwardNotFound).of_path())?))
@@ -227,9 +226,6 @@ pub(crate) async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Ans
     let (key, award): (_, AwardId) = (call.key()?, call.id()?);
     let ask: DecideAsk = call.json()?;
     let by = call.staff_name()?;
-    if let Some(elsewhere) = api.elsewhere(award.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let verb = Verb::DecideAward(command::DecideAward { award, approved: ask.approved, by });
     let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
     let body = DecidedBody { award_id: Shown(award), approved: ask.approved, log_index: reply.index };

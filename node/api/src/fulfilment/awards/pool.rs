@@ -4,7 +4,6 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use mpss_core::amount::Yuan;
 use mpss_core::request_error::RequestError;
-use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{Outcome, Refusal, SpId, Verb, command};
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field::{self, Shown};
@@ -19,7 +18,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(show, AwardLook), route!(move_money, PoolIn | PoolOut)]
+    vec![route!(show, AwardLook).forward_by_id::<SpId>(), route!(move_money, PoolIn | PoolOut).forward_by_id::<SpId>()]
 }
 
 /// A deposit into a prize pool, or a withdrawal.
@@ -64,9 +63,6 @@ pub(crate) async fn move_money(State(api): State<ApiState>, call: ApiRequest) ->
     let amount = amount("amount", ask.amount.as_str())?;
     let out = field::choice("direction", ask.direction.as_str(), &[("in", false), ("out", true)])?;
     let by = call.staff_name()?;
-    if let Some(elsewhere) = api.elsewhere(sp.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let verb = Verb::FundPool(command::FundPool { sp, amount, out, by });
     let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
     let Outcome::Pool { balance, .. } = reply.outcome else { return Err(unexpected(&reply)) };
@@ -83,9 +79,6 @@ pub(crate) async fn move_money(State(api): State<ApiState>, call: ApiRequest) ->
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
     let sp: SpId = call.id()?;
-    if let Some(elsewhere) = api.elsewhere(sp.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let look = |state: &mpss_domain::State| {
         state.sp(sp).map(|_| PoolBody {
             sp_id: Shown(sp),

@@ -15,7 +15,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(waiting, SubscriberLook)]
+    vec![route!(waiting, SubscriberLook).forward_by_msisdn()]
 }
 
 /// Prizes that are shown at once.
@@ -84,9 +84,6 @@ pub(crate) struct WaitingBody {
 pub(crate) async fn waiting(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
     let msisdn = call.msisdn()?;
-    if let Some(elsewhere) = api.home_elsewhere(msisdn)? {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let look = |state: &mpss_domain::State| WaitingBody {
         prizes: state.prizes_waiting(msisdn).take(PRIZES_MAX).map(|prize| PrizeBody::new(state, prize)).collect(),
         log_index: state.index(),

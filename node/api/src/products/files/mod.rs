@@ -138,9 +138,7 @@ pub(crate) async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let by = call.staff_name()?;
     let sp: Option<SpId> = query.get("sp_id").map(|sp| field::id("sp_id", sp)).transpose()?;
     call.media_type("text/csv")?;
-    if let Some(elsewhere) = sp.and_then(|sp| api.elsewhere(sp.province())) {
-        return api.pass_on(&call, elsewhere).await;
-    }
+    api.check_province(sp.and_then(IssuedId::province))?;
     let whose = match call.caller.rights().and_then(|rights| rights.sp) {
         Some(own) if sp.is_some_and(|named| named != own) => return Err(mpss_domain::Refusal::SpNotFound.into()),
         Some(own) => Whose::Only(own),

@@ -3,7 +3,6 @@
 use axum::extract::State;
 use axum::http::StatusCode;
 use mpss_core::request_error::RequestError;
-use mpss_domain::base::ids::IssuedId;
 use mpss_domain::sps::admission::{Document, DocumentKind};
 use mpss_domain::{BusinessDay, SpApplicationId, SpId, Verb, command};
 use mpss_http::validation::field::{self, Shown};
@@ -18,7 +17,10 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(renew, SpDocument).unmasked(), route!(due, ApplicationLook).unmasked()]
+    vec![
+        route!(renew, SpDocument).forward_by_id::<SpApplicationId>().unmasked(),
+        route!(due, ApplicationLook).unmasked(),
+    ]
 }
 
 /// Default look-ahead, in days.
@@ -127,9 +129,6 @@ pub(crate) async fn renew(State(api): State<ApiState>, call: ApiRequest) -> Answ
     let by = call.staff_name()?;
     // The state machine fills in the checker at the approval.
     let checked_by = String::new();
-    if let Some(elsewhere) = api.elsewhere(application.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let kind = document.kind.name();
     let verb = Verb::RenewDocument(command::RenewDocument { application, document, by, checked_by });
     let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;

@@ -27,7 +27,11 @@ pub(crate) mod policy;
 pub(crate) mod review;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(ask, SpEnter), route!(list, ApplicationLook).unmasked(), route!(show, ApplicationLook).unmasked()]
+    vec![
+        route!(ask, SpEnter),
+        route!(list, ApplicationLook).unmasked(),
+        route!(show, ApplicationLook).forward_by_id::<SpApplicationId>().unmasked(),
+    ]
 }
 
 /// Applications on one page at most.
@@ -215,9 +219,6 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
     let id: SpApplicationId = call.id()?;
-    if let Some(elsewhere) = api.elsewhere(id.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let look =
         |state: &mpss_domain::State| state.sp_application(id).map(|row| ApplicationBody::new(row, state.index()));
     let found = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;

@@ -2,7 +2,6 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
-use mpss_domain::base::ids::IssuedId;
 use mpss_domain::sps::admission::RiskGrade;
 use mpss_domain::sps::admission::ask::Verdict;
 use mpss_domain::{Outcome, SpApplicationId, Verb, command};
@@ -20,7 +19,7 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(decide, SpAdmit)]
+    vec![route!(decide, SpAdmit).forward_by_id::<SpApplicationId>()]
 }
 
 /// The words for risk grades.
@@ -67,9 +66,6 @@ pub(crate) async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Ans
         (false, _, None) => return Err(Problem::field(EdgeCode::MissingField, "reason", "required to reject")),
     };
     let by = call.staff_name()?;
-    if let Some(elsewhere) = api.elsewhere(application.province()) {
-        return api.pass_on(&call, elsewhere).await;
-    }
     let verb = Verb::DecideAdmission(command::DecideAdmission { application, verdict, by });
     let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
     let (status, sp_id) = match reply.outcome {
