@@ -199,11 +199,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_documents_have_the_table_of_acts() {
+    fn golden_permission_table_in_the_access_guide_is_current() {
         let file = tempfile::NamedTempFile::new().expect("a file");
         acts(None, false, &mut Printer::to(Box::new(file.reopen().expect("it is there")))).expect("a table");
         let table = std::fs::read_to_string(file.path()).expect("a text");
         assert!(table.lines().count() > Act::ALL.len());
-        assert!(include_str!("../../../docs/ACCESS.md").contains(&table), "docs/ACCESS.md must have:\n{table}");
+
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/ACCESS.md");
+        let guide = std::fs::read_to_string(path).expect("the guide is readable");
+        let start =
+            "<!-- Generated permission table. MPSS_UPDATE_GOLDEN=1 cargo test golden rewrites it. -->\n```text\n";
+        let (before, rest) = guide.split_once(start).expect("the guide has the marker of the table");
+        let (published, after) = rest.split_once("```").expect("the code block is closed");
+        if std::env::var_os("MPSS_UPDATE_GOLDEN").is_some() {
+            return std::fs::write(path, format!("{before}{start}{table}```{after}")).expect("the guide is writable");
+        }
+        assert_eq!(published, table, "docs/ACCESS.md is stale: run this test with MPSS_UPDATE_GOLDEN=1");
     }
 }
