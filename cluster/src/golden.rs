@@ -72,11 +72,7 @@ fn commands() -> Vec<Command> {
                 funding: None,
             }),
         ),
-        Command::internal(Verb::TopUpCash(command::TopUpCash {
-            account: id::<AccountId>(1),
-            amount: Money::fen(-1),
-            agent: "agent".to_owned(),
-        })),
+        Command::internal(Verb::TopUpCash(command::TopUpCash { account: id::<AccountId>(1), amount: Money::fen(-1) })),
         Command::new(
             Some(Request { key: 1, content: 2 }),
             Verb::PlaceOrder(command::Purchase {

@@ -66,14 +66,13 @@ async fn purchase_at(replica: &Replica) -> Command {
     let apply = async |verb| propose(replica, Command::internal(verb)).await.outcome;
     let Outcome::Account(buyer) = propose(replica, open_account(1)).await.outcome else { panic!("not opened") };
     let (account, amount) = (buyer.account.id, Money::yuan(1));
-    apply(Verb::TopUpCash(command::TopUpCash { account, amount, agent: "agent".into() })).await;
+    apply(Verb::TopUpCash(command::TopUpCash { account, amount })).await;
     let Outcome::Sp(sp) = propose(replica, admit("shop")).await.outcome else { panic!("not admitted") };
     let (title, application, scope) = ("goods".into(), Application::PayPerUse, Scope::Local);
     let terms = Terms { sp, title, application, scope, price: amount, delivery_deadline_ms: 60_000 };
-    let upload =
-        Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms, by: "u".into() });
+    let upload = Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms });
     let Outcome::Product(product) = apply(upload).await else { panic!("not uploaded") };
-    apply(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "r".into() })).await;
+    apply(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None })).await;
     apply(Verb::PublishProduct(command::PublishProduct { product })).await;
     let verb = Verb::PlaceOrder(command::Purchase {
         msisdn: buyer.account.msisdn,

@@ -150,13 +150,9 @@ fn sell_something(machine: &mut Machine) -> ProductId {
         price: Money::fen(1),
         delivery_deadline_ms: 3_600_000,
     };
-    let upload = Verb::UploadProduct(command::UploadProduct {
-        target: command::UploadTarget::New,
-        terms,
-        by: "uploader".into(),
-    });
+    let upload = Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms });
     let Outcome::Product(product) = machine.apply(vec![upload], false).remove(0) else { panic!("uploaded") };
-    let review = Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "reviewer".into() });
+    let review = Verb::ReviewProduct(command::ReviewProduct { product, rejected: None });
     machine.apply(vec![review, Verb::PublishProduct(command::PublishProduct { product })], false);
     product
 }
@@ -187,9 +183,7 @@ fn open_accounts(machine: &mut Machine, accounts: usize) -> Vec<AccountId> {
                 other => panic!("{other:?}"),
             })
             .collect();
-        let top_up = |&account: &AccountId| {
-            Verb::TopUpCash(command::TopUpCash { account, amount: Money::yuan(100), agent: "a".into() })
-        };
+        let top_up = |&account: &AccountId| Verb::TopUpCash(command::TopUpCash { account, amount: Money::yuan(100) });
         machine.apply(accounts.iter().map(top_up).collect(), false);
         // Acknowledge the SMS effects, as the outbox would.
         let effects = machine.state.effects_from(mpss_domain::EffectId(0)).map(|row| row.id).collect();

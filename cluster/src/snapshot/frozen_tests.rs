@@ -71,15 +71,7 @@ fn sample_state() -> State {
         };
         accounts.push(view.account.id);
     }
-    apply(
-        2,
-        None,
-        Verb::TopUpCash(command::TopUpCash {
-            account: accounts[0],
-            amount: Money::yuan(100),
-            agent: "agent".to_owned(),
-        }),
-    );
+    apply(2, None, Verb::TopUpCash(command::TopUpCash { account: accounts[0], amount: Money::yuan(100) }));
     apply(
         2,
         None,
@@ -104,14 +96,12 @@ fn sample_state() -> State {
         price: Money::yuan(2),
         delivery_deadline_ms: 90_000,
     };
-    let Outcome::Product(product) = apply(
-        4,
-        None,
-        Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms, by: "u".to_owned() }),
-    ) else {
+    let Outcome::Product(product) =
+        apply(4, None, Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms }))
+    else {
         panic!("uploaded")
     };
-    apply(5, None, Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "r".to_owned() }));
+    apply(5, None, Verb::ReviewProduct(command::ReviewProduct { product, rejected: None }));
     apply(5, None, Verb::PublishProduct(command::PublishProduct { product }));
     let buying = Verb::PlaceOrder(command::Purchase {
         msisdn: msisdn(1),

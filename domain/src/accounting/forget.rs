@@ -90,7 +90,7 @@ fn prune(state: &mut State) -> bool {
         let is_last_statement = run.counterparty == Counterparty::Custody
             && run.file().is_some()
             && !snapshot.runs_of(&run.counterparty).any(|later| later.day > run.day && later.file().is_some());
-        run.files.last().is_none_or(|(_, at)| *at < before)
+        run.files.last().is_none_or(|(_, at, _)| *at < before)
             && !snapshot.is_to_match(run)
             && !is_last_statement
             && snapshot.differences_of(run.id).all(|row| row.status.is_over() && row.changed_at < before)

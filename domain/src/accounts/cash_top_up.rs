@@ -10,6 +10,8 @@ use crate::base::refusal::Refusal;
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
 use crate::sms::templates::SmsText;
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::journal::{PostingReason, TopUpSource};
 use crate::state::outcome::Outcome;
@@ -23,8 +25,13 @@ pub struct TopUpCash {
     pub account: AccountId,
     /// Amount in fen; positive.
     pub amount: Money,
-    /// The agent who received the cash; recorded in the journal.
-    pub agent: String,
+}
+
+impl StaffCommand for TopUpCash {
+    fn case(&self, state: &State) -> Case {
+        let customer = state.account(self.account).map(|account| account.msisdn);
+        Case::new(Act::CashTopUp, self.account).customer(customer).amount(self.amount)
+    }
 }
 
 /// Credits a cash top-up to a stored-value account.
@@ -33,7 +40,7 @@ pub struct TopUpCash {
 /// Checks in this order: amount, account, account status, account kind, number, maximum balance.
 pub(crate) fn top_up_cash(
     state: &mut State,
-    &TopUpCash { account: id, amount, ref agent }: &TopUpCash,
+    &TopUpCash { account: id, amount }: &TopUpCash,
 ) -> Result<Outcome, Refusal> {
     amount.check_request()?;
     let account = state.account(id).ok_or(Refusal::AccountNotFound)?;
@@ -62,8 +69,9 @@ pub(crate) fn top_up_cash(
             open_orders: OpenOrders::Same,
         },
     );
+    let agent = state.entry.actor_name();
     movement::record_source(state, top_up, TopUpSource::Agent(agent.clone()));
-    accounting::cash_taken(state, top_up, msisdn, amount, agent);
+    accounting::cash_taken(state, top_up, msisdn, amount, &agent);
     sms::tell::tell(state, msisdn, SmsText::ToppedUp { amount, balance });
     Ok(Outcome::ToppedUp { top_up, account: id, amount, balance })
 }

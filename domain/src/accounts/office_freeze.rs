@@ -18,8 +18,6 @@ pub struct FreezeByOffice {
     pub account: AccountId,
     /// Log time at which the account is unfrozen automatically, if any.
     pub until: Option<LogTime>,
-    /// The requesting operator or bank; recorded in the journal.
-    pub by: String,
 }
 
 /// Freezes an account for the back office, replacing any freeze by the subscriber.
@@ -28,7 +26,7 @@ pub struct FreezeByOffice {
 /// Checks in this order: account, status, date.
 pub(crate) fn freeze_by_office(
     state: &mut State,
-    &FreezeByOffice { account: id, until, ref by }: &FreezeByOffice,
+    &FreezeByOffice { account: id, until }: &FreezeByOffice,
 ) -> Result<Outcome, Refusal> {
     let account = state.account(id).ok_or(Refusal::AccountNotFound)?;
     let is_frozen = matches!(account.status, AccountStatus::Frozen { .. });
@@ -37,9 +35,10 @@ pub(crate) fn freeze_by_office(
         freeze_account::lay_aside(state, id);
     }
     let outcome = freeze_account::freeze(state, id, until)?;
-    state.entry.digest.feed(&(id, by));
+    let by = state.entry.actor_name();
+    state.entry.digest.feed(&(id, &by));
     state.accounts.office_freezes.insert(id, by.clone());
-    state.entry.record_ordered(OrderedChange::Frozen(id), by, "");
+    state.entry.record_ordered(OrderedChange::Frozen(id), &by, "");
     Ok(outcome)
 }
 
@@ -48,8 +47,6 @@ pub(crate) fn freeze_by_office(
 pub struct UnfreezeByOffice {
     /// The frozen account.
     pub account: AccountId,
-    /// The requesting operator or bank; recorded in the journal.
-    pub by: String,
 }
 
 /// Lifts a back-office freeze.
@@ -58,14 +55,14 @@ pub struct UnfreezeByOffice {
 /// In this order: [`Refusal::AccountNotFound`]; [`Refusal::AccountNotFrozen`], also if the subscriber froze it.
 pub(crate) fn unfreeze_by_office(
     state: &mut State,
-    &UnfreezeByOffice { account: id, ref by }: &UnfreezeByOffice,
+    &UnfreezeByOffice { account: id }: &UnfreezeByOffice,
 ) -> Result<Outcome, Refusal> {
     state.account(id).ok_or(Refusal::AccountNotFound)?;
     state.accounts.office_freezes.get(&id).ok_or(Refusal::AccountNotFrozen)?;
 
     // All checks have passed; nothing below may fail.
     freeze_account::unfreeze(state, id);
-    state.entry.record_ordered(OrderedChange::Unfrozen(id), by, "");
+    state.entry.record_ordered(OrderedChange::Unfrozen(id), &state.entry.actor_name(), "");
     Ok(open_account::view_of(state, id, Money::ZERO))
 }
 

@@ -6,6 +6,8 @@ use crate::base::ids::{AccountId, Msisdn};
 use crate::base::refusal::Refusal;
 use crate::fulfilment::lottery::awards;
 use crate::number_plan::home_check;
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::journal::AccountChange;
 use crate::state::outcome::Outcome;
@@ -23,8 +25,13 @@ pub struct RecordTier {
     pub msisdn: Msisdn,
     /// The tier that the check established.
     pub tier: Tier,
-    /// Name of the user who checked the documents, as given by the caller; recorded in the journal.
-    pub checked_by: String,
+}
+
+impl StaffCommand for RecordTier {
+    fn case(&self, state: &State) -> Case {
+        let current = state.subscriber(self.msisdn).map(|row| row.tier.name());
+        Case::new(Act::SubscriberTier, "tier").customer(Some(self.msisdn)).before(current).after(self.tier.name())
+    }
 }
 
 /// Records a subscriber's tier and retries prizes that were waiting for a higher maximum balance. The tier's maximums
@@ -32,17 +39,14 @@ pub struct RecordTier {
 ///
 /// # Errors
 /// Those of [`home_check::check_home_is_here`], then [`Refusal::AccountNotFound`] for an unknown subscriber.
-pub(crate) fn record_tier(
-    state: &mut State,
-    RecordTier { msisdn, tier, checked_by }: &RecordTier,
-) -> Result<Outcome, Refusal> {
+pub(crate) fn record_tier(state: &mut State, RecordTier { msisdn, tier }: &RecordTier) -> Result<Outcome, Refusal> {
     home_check::check_home_is_here(state, *msisdn)?;
     let subscriber = state.accounts.subscribers.get_mut(msisdn).ok_or(Refusal::AccountNotFound)?;
 
     // All checks have passed; nothing below may fail.
     subscriber.tier = *tier;
     let newest: AccountId = subscriber.accounts.into_iter().flatten().max().expect("a subscriber has had an account");
-    let change = AccountChange::TierRecorded { tier: *tier, checked_by: checked_by.clone() };
+    let change = AccountChange::TierRecorded { tier: *tier, checked_by: state.entry.actor_name() };
     movement::record_change(state, newest, change);
     awards::credit::wake_prizes(state, *msisdn);
     Ok(Outcome::Done)

@@ -2,11 +2,14 @@
 //! of the other tree and only appends to it, so it cannot cosign two diverging logs.
 
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use crate::audit::Checkpoint;
 use crate::audit::tree::{Hash, Tree};
 use crate::base::ids::ProvinceId;
 use crate::base::refusal::Refusal;
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::state::outcome::Outcome;
@@ -53,6 +56,14 @@ pub(crate) fn witness_tree(state: &mut State, command: &WitnessTree) -> Result<O
 pub struct WitnessAnew {
     /// The restored province.
     pub province: ProvinceId,
+}
+
+impl StaffCommand for WitnessAnew {
+    fn case(&self, state: &State) -> Case {
+        let tree = state.witnessed_tree(self.province);
+        Case::new(Act::WitnessAnew, self.province)
+            .before(json!({ "lines": tree.size(), "root": hex::encode(tree.root()) }))
+    }
 }
 
 pub(crate) fn witness_anew(state: &mut State, command: &WitnessAnew) -> Outcome {

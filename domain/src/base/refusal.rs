@@ -173,9 +173,6 @@ refusals! {
         "The product is not available to this subscriber here and now.";
     /// The product is out of stock.
     OutOfStock = 5006 "out_of_stock" retry "商品已售罄" "The product is out of stock.";
-    /// The uploader of a product must not review it.
-    ReviewedByUploader = 5007 "reviewed_by_uploader" never "上传人不得审核"
-        "The uploader of a product must not review it.";
     /// The product's status does not allow this step.
     WrongProductStatus = 5008 "wrong_product_status" never "商品状态不允许该操作"
         "The product's status does not allow this step.";
@@ -269,9 +266,6 @@ refusals! {
     /// The award's status does not allow this step.
     WrongAwardStatus = 10106 "wrong_award_status" never "派奖状态不允许该操作"
         "The award's status does not allow this step.";
-    /// The requester of an award must not approve it.
-    ApprovedByAsker = 10107 "approved_by_asker" never "申请人不得审批"
-        "Whoever entered an award must not approve it.";
     /// The bet was awarded, so it cannot be reversed or refunded.
     OrderAwarded = 10108 "order_awarded" never "订单已派奖，不能冲正或退款"
         "The bet was awarded: it can be neither reversed nor refunded.";
@@ -440,9 +434,6 @@ refusals! {
     /// The application's status does not allow this step.
     SpApplicationOver = 10768 "sp_application_over" never "商户入驻申请状态不允许该操作"
         "The status of the SP application does not allow this step.";
-    /// The user who entered an SP or its document must not approve it.
-    AdmittedByAsker = 10769 "admitted_by_asker" never "录入人不得审核商户"
-        "Whoever entered an SP or its document must not approve it.";
 
     /// No purchase is awaiting this subscriber's confirmation.
     NothingToConfirm = 10781 "nothing_to_confirm" never "没有待确认的交易"
@@ -468,9 +459,6 @@ refusals! {
     /// The bank or customer service has frozen the account; the payment password does not unfreeze it.
     FrozenByOffice = 10811 "frozen_by_office" never "账户由银行或客服冻结，请联系银行或客服解冻"
         "The account was frozen by the bank or customer service; only they can unfreeze it.";
-    /// The product's uploader is named, so the reviewer must be named too.
-    ReviewerUnnamed = 10812 "reviewer_unnamed" never "商品的上传人已署名，审核人也须署名"
-        "The uploader of the product is named, so the reviewer must be named too.";
     /// The SP has more orders than it can deliver in time; nothing was debited.
     SpBusy = 10813 "sp_busy" retry "商户繁忙，请稍后再试"
         "The merchant has more orders than it can deliver in time. Try again shortly.";
@@ -478,7 +466,7 @@ refusals! {
     /// The caller has no role with this permission.
     NotPermitted = 11001 "not_permitted" never "无权执行此操作" "The caller has no role for this act.";
     /// The checker is the same user as the maker, even if the credentials differ.
-    DecidedByMaker = 11002 "decided_by_maker" never "发起人不能复核自己的操作" "The maker of an act cannot approve it.";
+    DecidedByMaker = 11002 "decided_by_maker" never "发起人不能复核自己的操作" "The maker of a request cannot be its checker.";
     /// The approval request does not exist or is more than a week old.
     ActNotFound = 11003 "act_not_found" missing "复核事项不存在" "There is no such act.";
     /// The approval request was already approved or rejected.

@@ -7,6 +7,7 @@ use crate::audit::signatures::DebitEvidence;
 use crate::base::time::LogTime;
 use crate::base::version::StateVersion;
 use crate::machine::command::{RaiseVersion, Verb};
+use crate::staff::{Actor, Name};
 use crate::state::requests::Request;
 
 /// One log entry: a batch of commands with a common timestamp.
@@ -43,6 +44,15 @@ pub enum Origin {
         /// The signature of a payment request.
         evidence: Option<Box<DebitEvidence>>,
     },
+    /// A staff user or token. The state machine checks the permission, applies maker-checker and writes an audit record.
+    Staff {
+        /// The authenticated user or token.
+        actor: Box<Actor>,
+        /// The reason that the caller gave; may be empty.
+        reason: String,
+    },
+    /// A caller without a role that the proposing node has authorized, such as `bank` or `sp:S…`. Rules record its name.
+    Named(Box<Name>),
 }
 
 impl Command {
@@ -56,6 +66,18 @@ impl Command {
     #[must_use]
     pub const fn internal(verb: Verb) -> Self {
         Self::new(None, verb)
+    }
+
+    /// Creates a command with [`Origin::Staff`], without a reason or an idempotency key.
+    #[must_use]
+    pub fn staff(actor: Actor, verb: Verb) -> Self {
+        Self { request: None, origin: Origin::Staff { actor: Box::new(actor), reason: String::new() }, verb }
+    }
+
+    /// Creates a command with [`Origin::Named`], without an idempotency key.
+    #[must_use]
+    pub fn named(name: Name, verb: Verb) -> Self {
+        Self { request: None, origin: Origin::Named(Box::new(name)), verb }
     }
 }
 

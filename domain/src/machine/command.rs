@@ -1,10 +1,11 @@
 //! The command table: every operation of the state machine and the rule that applies it.
 //!
 //! ```text
-//!  RecordReceipt(RecordReceipt) => fulfilment::shipping::steps::record_receipt;
-//!  │             │                 └─ the rule that applies it
-//!  │             └─ its arguments: a struct beside that rule
-//!  └─ its name
+//!  staff RefundOrder(RefundOrder) => orders::refund::refund_order;
+//!  │     │           │               └─ the rule that applies it
+//!  │     │           └─ its arguments: a struct beside that rule
+//!  │     └─ its name
+//!  └─ `staff`: the arguments implement `StaffCommand`; `plain`: refused if a staff user or token issues it
 //! ```
 //!
 //! The log identifies a command by its position in the table, so new commands go at the end. A command that is added
@@ -15,7 +16,7 @@
 use serde::{Deserialize, Serialize};
 
 pub use crate::accounting::balancing::adjust::{Adjust, DecideAdjustment, ReverseAdjustment};
-pub use crate::accounting::cdrs::files::RecordCdrFiles;
+pub use crate::accounting::cdrs::files::{CloseCdrFile, RecordCdrFiles};
 pub use crate::accounting::cdrs::receipt::RecordCdrReceipt;
 pub use crate::accounting::days::Netting;
 pub use crate::accounting::days::close::{CertifyDay, PostPositions, RecordDayCheck};
@@ -94,10 +95,11 @@ pub use crate::sps::admission::documents::RenewDocument;
 pub use crate::sps::admit::{AdmitSp, SetSpSuspended};
 pub use crate::sps::keys::SetSpKey;
 pub use crate::sps::keys::set::EndSpKey;
+use crate::staff::case::{Case, StaffCommand};
 pub use crate::staff::people::{ChangePerson, RecoverPerson};
 pub use crate::staff::sign_in::{Enrol, SignIn};
 pub use crate::staff::tokens::EndToken;
-pub use crate::staff::waiting::{AskAct, DecideAct, PermitGroupChange};
+pub use crate::staff::waiting::{DecideAct, PermitGroupChange};
 pub use crate::staff::{ActPolicy, MakeToken};
 use crate::state::State;
 use crate::state::outcome::Outcome;
@@ -124,7 +126,7 @@ impl RuleResult for Result<Outcome, Refusal> {
 }
 
 macro_rules! commands {
-    ($($name:ident $(($args:ty))? $(since $version:ident)? => $rule:path;)*) => {
+    ($($kind:ident $name:ident $(($args:ty))? $(since $version:ident)? => $rule:path;)*) => {
         /// Every command of the state machine. Each variant is described by the struct that it holds.
         #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
         pub enum Verb {
@@ -144,6 +146,12 @@ macro_rules! commands {
                 match self { $(commands!(@any $name $(($args))?) => stringify!($name),)* }
             }
 
+            /// Returns the permission and audit fields of a staff command, or `None` for any other command.
+            #[must_use]
+            pub fn case(&self, state: &State) -> Option<Case> {
+                match self { $(commands!(@args _value $name $(($args))?) => commands!(@case $kind state _value),)* }
+            }
+
             /// Runs the rule of this command.
             ///
             /// # Errors
@@ -153,6 +161,8 @@ macro_rules! commands {
             }
         }
     };
+    (@case staff $state:ident $value:ident) => { Some($value.case($state)) };
+    (@case plain $state:ident $value:ident) => { None };
     (@since) => { StateVersion::FIRST };
     (@since $version:ident) => { StateVersion::$version };
     (@any $name:ident ($args:ty)) => { Self::$name(_) };
@@ -164,138 +174,136 @@ macro_rules! commands {
 }
 
 commands! {
-    OpenAccount(OpenAccount) => accounts::open_account::open_account;
-    ChangeAccount(ChangeAccount) => accounts::change_account::change_account;
-    CloseAccount(CloseAccount) => accounts::close_account::close_account;
-    FreezeAccount(FreezeAccount) => accounts::freeze_account::freeze_account;
-    UnfreezeAccount(UnfreezeAccount) => accounts::freeze_account::unfreeze_account;
-    TopUpCash(TopUpCash) => accounts::cash_top_up::top_up_cash;
-    AdmitSp(AdmitSp) => sps::admit::admit_sp;
-    SetSpSuspended(SetSpSuspended) => sps::admit::set_sp_suspended;
-    UploadProduct(UploadProduct) => products::product_review::upload;
-    ReviewProduct(ReviewProduct) => products::product_review::review_product;
-    PublishProduct(PublishProduct) => products::product_review::publish_product;
-    WithdrawProduct(WithdrawProduct) => products::product_review::withdraw_product;
-    PlaceOrder(Purchase) => orders::purchase::place_order;
-    RecordPayment(RecordPayment) => orders::record_payment::record;
-    GiveUpPayment(GiveUpPayment) => orders::reversal::give_up_payment;
-    RecordDeliveries(RecordDeliveries) => orders::delivery::record_deliveries;
-    ReverseOrder(ReverseOrder) => orders::reversal::reverse_order;
-    RefundOrder(RefundOrder) => orders::refund::refund_order;
-    RecordReversal(RecordReversal) => orders::reversal::record_reversal;
-    RecordRefund(RecordRefund) => orders::refund::record_refund;
-    Pay(Box<PayRequest>) => orders::pay::pay;
-    ReversePayment(ReversePayment) => orders::pay::reverse_payment;
-    RefundPayment(RefundPayment) => orders::pay::refund_payment;
-    Transfer(TransferOrder) => accounts::transfer_money::transfer_money;
-    CreditTransfer(CreditTransfer) => accounts::transfer_money::credit_transfer;
-    RecordTransferCredit(RecordTransferCredit) => accounts::transfer_money::record_transfer_credit;
-    AcknowledgeEffects(AcknowledgeEffects) => machine::acknowledge::acknowledge_effects;
-    Tick => machine::tick::tick;
-    CompareDigest(CompareDigest) => machine::compare_digest::compare_digest;
-    InstallNumberPlan(Box<NumberPlan>) => number_plan::install::install_number_plan;
-    PortNumber(PortNumber) => number_plan::install::port_number;
-    SetPolicy(Box<Policy>) => number_plan::install::set_policy;
-    RaiseVersion(RaiseVersion) => machine::raise_version::raise_version;
-    BeginCalls(BeginCalls) => rails::engine::begin_calls;
-    RecordCalls(RecordCalls) => rails::engine::record_calls;
-    RecordHold(RecordHold) => orders::record_payment::record_hold;
-    CapturePayment(CapturePayment) => orders::pay::capture_payment;
-    RecordCapture(RecordCapture) => orders::record_payment::record_capture;
-    BindCard(BindCard) => rails::binding::ask_for_binding;
-    ConfirmBinding(ConfirmBinding) => rails::binding::confirm_binding;
-    UnbindCard(UnbindCard) => rails::binding::unbind_card;
-    PushTopUp(PushTopUp) => rails::binding::push_top_up;
-    FreezeByOffice(FreezeByOffice) => accounts::office_freeze::freeze_by_office;
-    FundPool(FundPool) => fulfilment::lottery::awards::ask::fund_pool;
-    AskAward(AskAward) => fulfilment::lottery::awards::ask::ask_award;
-    DecideAward(DecideAward) => fulfilment::lottery::awards::ask::decide_award;
-    CreditAward(CreditAward) => fulfilment::lottery::awards::credit::credit_award;
-    RecordAward(RecordAward) => fulfilment::lottery::awards::ask::record_award;
-    SetAwardPolicy(Box<AwardPolicy>) => fulfilment::lottery::awards::policy::set_award_policy;
-    LoadCards(LoadCards) => fulfilment::pin_cards::load::load_cards;
-    RevealCards(RevealCards) => fulfilment::pin_cards::reveal::reveal_cards;
-    CheckTicket(CheckTicket) => fulfilment::tickets::admit::check_ticket;
-    TopUpByCard(TopUpByCard) => rails::recharge::ask::top_up_by_card;
-    RecordShipment(RecordShipment) => fulfilment::shipping::steps::record_shipment;
-    RecordReceipt(RecordReceipt) => fulfilment::shipping::steps::record_receipt;
-    SetDraw(SetDraw) => fulfilment::lottery::draws::set_draw;
-    PayUpp(Box<PayUpp>) => rails::upp::ask::pay_upp;
-    ReverseUpp(ReverseUpp) => rails::upp::ask::reverse_upp;
-    RefundUpp(RefundUpp) => rails::upp::ask::refund_upp;
-    ConfirmUpp(ConfirmUpp) => rails::upp::ask::confirm_upp;
-    ChangeCard(ChangeCard) => rails::card_change::change_card;
-    AskBinding(Box<AskBinding>) => rails::binding_request::ask::ask_binding;
-    BindRequestedCard(Box<BindRequestedCard>) => rails::binding_request::ask::bind_requested_card;
-    RefuseBindingRequest(RefuseBindingRequest) => rails::binding_request::ask::refuse_binding_request;
-    IssueCode(Box<IssueCode>) => fulfilment::payment_codes::issue::issue_code;
-    CountGuess(CountGuess) => fulfilment::payment_codes::present::guessed;
-    SetBillPolicy(Box<BillPolicy>) => fulfilment::bills::allowance::set_bill_policy;
-    TopUpByBank(Box<TopUpByBank>) => rails::bank_top_up::ask::top_up_by_bank;
-    Confirm(Confirm) => orders::confirmation::answer::confirm;
-    ChargeReservation(ChargeReservation) => orders::reservation::charge_reservation;
-    SetSpKey(Box<SetSpKey>) => sps::keys::set::set_sp_key;
-    EndSpKey(EndSpKey) => sps::keys::set::end_sp_key;
-    RecordTexts(RecordTexts) => sms::record::record_texts;
-    RecordInboundSms(RecordInboundSms) => sms::inbound::record_inbound_sms;
-    ReplyBySms(ReplyBySms) => sms::inbound::answer_words;
-    DeleteProduct(DeleteProduct) => products::product_review::delete_product;
-    TakeNationalGoods(Box<TakeGoods>) => products::national_goods::copies::take_national_goods;
-    AskAdmission(Box<AskAdmission>) => sps::admission::ask::ask_admission;
-    DecideAdmission(DecideAdmission) => sps::admission::ask::decide_admission;
-    RenewDocument(RenewDocument) => sps::admission::documents::renew_document;
-    SetAdmissionPolicy(Box<AdmissionPolicy>) => sps::admission::grade::set_admission_policy;
-    CheckPassword(CheckPassword) => accounts::password_check::check_password_alone;
-    SendText(Box<SendText>) => sms::from_sp::send_text;
-    CancelDraw(CancelDraw) => fulfilment::lottery::cancellation::cancel_draw;
-    RecordTier(RecordTier) => accounts::real_name::record_tier;
-    UnfreezeByOffice(UnfreezeByOffice) => accounts::office_freeze::unfreeze_by_office;
-    AskAct(Box<AskAct<Verb>>) => envelope;
-    DecideAct(Box<DecideAct>) => envelope;
-    PermitGroupChange(PermitGroupChange) => staff::waiting::permit;
-    ChangePerson(Box<ChangePerson>) => staff::people::change_person;
-    RecoverPerson(Box<RecoverPerson>) => staff::people::recover_person;
-    Enrol(Box<Enrol>) => staff::sign_in::enrol;
-    SignIn(Box<SignIn>) => staff::sign_in::sign_in;
-    MakeToken(Box<MakeToken>) => staff::tokens::make_token;
-    EndToken(EndToken) => staff::tokens::end_token;
-    NoteActs(NoteActs) => audit::notes::note_acts;
-    RecordCheckpoint(Checkpoint) => audit::witness::record_checkpoint;
-    WitnessTree(Box<WitnessTree>) => audit::witness::witness_tree;
-    ChangeDirectory(Box<DirectoryChange>) => directory::change::change_directory;
-    SetActPolicy(ActPolicy) => staff::waiting::set_act_policy;
-    WitnessAnew(WitnessAnew) => audit::witness::witness_anew;
-    Reseal(Reseal) => machine::reseal::reseal;
-    SetAccountingPolicy(Box<AccountingPolicy>) => accounting::terms::set::set_policy;
-    SetAgreement(Box<Agreement>) => accounting::terms::set::set_agreement;
-    SetLayout(Box<SetLayout>) => accounting::terms::set::set_layout;
-    SetFeePlan(Box<FeePlan>) => accounting::fees::accrue::set_fee_plan;
-    CloseCdrFile => accounting::cdrs::files::close_by_hand;
-    RecordCdrFiles(RecordCdrFiles) => accounting::cdrs::files::record_files;
-    RecordCdrReceipt(Box<RecordCdrReceipt>) => accounting::cdrs::receipt::record_receipt;
-    TakeFile(Box<TakeFile>) => accounting::reconciliation::take::take_file;
-    RecordMatch(Box<RecordMatch>) => accounting::reconciliation::record::record_match;
-    Adjust(Adjust) => accounting::balancing::adjust::adjust;
-    DecideAdjustment(DecideAdjustment) => accounting::balancing::adjust::decide_adjustment;
-    ReverseAdjustment(ReverseAdjustment) => accounting::balancing::adjust::reverse_adjustment;
-    Settle(Settle) => accounting::settlement::settle::settle;
-    DecideSettlement(DecideSettlement) => accounting::settlement::settle::decide_settlement;
-    SetPayoutAccount(Box<SetPayoutAccount>) => accounting::settlement::instruct::set_payout_account;
-    InstructPayouts(InstructPayouts) => accounting::settlement::instruct::instruct_payouts;
-    RecordPayoutFile(RecordPayoutFile) => accounting::settlement::instruct::record_payout_file;
-    RecordPayout(RecordPayout) => accounting::settlement::statement::record_payout;
-    RecordDayCheck(Box<RecordDayCheck>) => accounting::days::close::record_check;
-    RepairClearing(Box<RepairClearing>) => accounting::days::repair::repair_clearing;
-    RecordNetting(Box<Netting>) => accounting::days::close::record_netting;
-    PostPositions(Box<PostPositions>) => accounting::days::close::post_positions;
-    CertifyDay(Box<CertifyDay>) => accounting::days::close::certify_day;
-    SetColdPolicy(ColdPolicy) => cold::leave::set_policy;
-    Recall(Recall) => cold::recall::recall;
-    NoOp since TEST => machine::raise_version::no_op;
+    plain OpenAccount(OpenAccount) => accounts::open_account::open_account;
+    plain ChangeAccount(ChangeAccount) => accounts::change_account::change_account;
+    plain CloseAccount(CloseAccount) => accounts::close_account::close_account;
+    plain FreezeAccount(FreezeAccount) => accounts::freeze_account::freeze_account;
+    plain UnfreezeAccount(UnfreezeAccount) => accounts::freeze_account::unfreeze_account;
+    staff TopUpCash(TopUpCash) => accounts::cash_top_up::top_up_cash;
+    staff AdmitSp(AdmitSp) => sps::admit::admit_sp;
+    staff SetSpSuspended(SetSpSuspended) => sps::admit::set_sp_suspended;
+    staff UploadProduct(UploadProduct) => products::product_review::upload;
+    staff ReviewProduct(ReviewProduct) => products::product_review::review_product;
+    staff PublishProduct(PublishProduct) => products::product_review::publish_product;
+    staff WithdrawProduct(WithdrawProduct) => products::product_review::withdraw_product;
+    plain PlaceOrder(Purchase) => orders::purchase::place_order;
+    plain RecordPayment(RecordPayment) => orders::record_payment::record;
+    plain GiveUpPayment(GiveUpPayment) => orders::reversal::give_up_payment;
+    staff RecordDeliveries(RecordDeliveries) => orders::delivery::record_deliveries;
+    staff ReverseOrder(ReverseOrder) => orders::reversal::reverse_order;
+    staff RefundOrder(RefundOrder) => orders::refund::refund_order;
+    plain RecordReversal(RecordReversal) => orders::reversal::record_reversal;
+    plain RecordRefund(RecordRefund) => orders::refund::record_refund;
+    plain Pay(Box<PayRequest>) => orders::pay::pay;
+    plain ReversePayment(ReversePayment) => orders::pay::reverse_payment;
+    plain RefundPayment(RefundPayment) => orders::pay::refund_payment;
+    plain Transfer(TransferOrder) => accounts::transfer_money::transfer_money;
+    plain CreditTransfer(CreditTransfer) => accounts::transfer_money::credit_transfer;
+    plain RecordTransferCredit(RecordTransferCredit) => accounts::transfer_money::record_transfer_credit;
+    plain AcknowledgeEffects(AcknowledgeEffects) => machine::acknowledge::acknowledge_effects;
+    plain Tick => machine::tick::tick;
+    plain CompareDigest(CompareDigest) => machine::compare_digest::compare_digest;
+    staff InstallNumberPlan(Box<NumberPlan>) => number_plan::install::install_number_plan;
+    staff PortNumber(PortNumber) => number_plan::install::port_number;
+    staff SetPolicy(Box<Policy>) => number_plan::install::set_policy;
+    plain RaiseVersion(RaiseVersion) => machine::raise_version::raise_version;
+    plain BeginCalls(BeginCalls) => rails::engine::begin_calls;
+    plain RecordCalls(RecordCalls) => rails::engine::record_calls;
+    plain RecordHold(RecordHold) => orders::record_payment::record_hold;
+    plain CapturePayment(CapturePayment) => orders::pay::capture_payment;
+    plain RecordCapture(RecordCapture) => orders::record_payment::record_capture;
+    plain BindCard(BindCard) => rails::binding::ask_for_binding;
+    plain ConfirmBinding(ConfirmBinding) => rails::binding::confirm_binding;
+    plain UnbindCard(UnbindCard) => rails::binding::unbind_card;
+    plain PushTopUp(PushTopUp) => rails::binding::push_top_up;
+    plain FreezeByOffice(FreezeByOffice) => accounts::office_freeze::freeze_by_office;
+    staff FundPool(FundPool) => fulfilment::lottery::awards::ask::fund_pool;
+    staff AskAward(AskAward) => fulfilment::lottery::awards::ask::ask_award;
+    staff DecideAward(DecideAward) => fulfilment::lottery::awards::ask::decide_award;
+    plain CreditAward(CreditAward) => fulfilment::lottery::awards::credit::credit_award;
+    plain RecordAward(RecordAward) => fulfilment::lottery::awards::ask::record_award;
+    staff SetAwardPolicy(Box<AwardPolicy>) => fulfilment::lottery::awards::policy::set_award_policy;
+    staff LoadCards(LoadCards) => fulfilment::pin_cards::load::load_cards;
+    plain RevealCards(RevealCards) => fulfilment::pin_cards::reveal::reveal_cards;
+    plain CheckTicket(CheckTicket) => fulfilment::tickets::admit::check_ticket;
+    plain TopUpByCard(TopUpByCard) => rails::recharge::ask::top_up_by_card;
+    staff RecordShipment(RecordShipment) => fulfilment::shipping::steps::record_shipment;
+    plain RecordReceipt(RecordReceipt) => fulfilment::shipping::steps::record_receipt;
+    staff SetDraw(SetDraw) => fulfilment::lottery::draws::set_draw;
+    plain PayUpp(Box<PayUpp>) => rails::upp::ask::pay_upp;
+    plain ReverseUpp(ReverseUpp) => rails::upp::ask::reverse_upp;
+    plain RefundUpp(RefundUpp) => rails::upp::ask::refund_upp;
+    plain ConfirmUpp(ConfirmUpp) => rails::upp::ask::confirm_upp;
+    plain ChangeCard(ChangeCard) => rails::card_change::change_card;
+    plain AskBinding(Box<AskBinding>) => rails::binding_request::ask::ask_binding;
+    plain BindRequestedCard(Box<BindRequestedCard>) => rails::binding_request::ask::bind_requested_card;
+    plain RefuseBindingRequest(RefuseBindingRequest) => rails::binding_request::ask::refuse_binding_request;
+    plain IssueCode(Box<IssueCode>) => fulfilment::payment_codes::issue::issue_code;
+    plain CountGuess(CountGuess) => fulfilment::payment_codes::present::guessed;
+    staff SetBillPolicy(Box<BillPolicy>) => fulfilment::bills::allowance::set_bill_policy;
+    plain TopUpByBank(Box<TopUpByBank>) => rails::bank_top_up::ask::top_up_by_bank;
+    plain Confirm(Confirm) => orders::confirmation::answer::confirm;
+    plain ChargeReservation(ChargeReservation) => orders::reservation::charge_reservation;
+    staff SetSpKey(Box<SetSpKey>) => sps::keys::set::set_sp_key;
+    staff EndSpKey(EndSpKey) => sps::keys::set::end_sp_key;
+    plain RecordTexts(RecordTexts) => sms::record::record_texts;
+    plain RecordInboundSms(RecordInboundSms) => sms::inbound::record_inbound_sms;
+    plain ReplyBySms(ReplyBySms) => sms::inbound::answer_words;
+    staff DeleteProduct(DeleteProduct) => products::product_review::delete_product;
+    plain TakeNationalGoods(Box<TakeGoods>) => products::national_goods::copies::take_national_goods;
+    staff AskAdmission(Box<AskAdmission>) => sps::admission::ask::ask_admission;
+    staff DecideAdmission(DecideAdmission) => sps::admission::ask::decide_admission;
+    staff RenewDocument(RenewDocument) => sps::admission::documents::renew_document;
+    staff SetAdmissionPolicy(Box<AdmissionPolicy>) => sps::admission::grade::set_admission_policy;
+    plain CheckPassword(CheckPassword) => accounts::password_check::check_password_alone;
+    plain SendText(Box<SendText>) => sms::from_sp::send_text;
+    staff CancelDraw(CancelDraw) => fulfilment::lottery::cancellation::cancel_draw;
+    staff RecordTier(RecordTier) => accounts::real_name::record_tier;
+    plain UnfreezeByOffice(UnfreezeByOffice) => accounts::office_freeze::unfreeze_by_office;
+    plain DecideAct(Box<DecideAct>) => refuse_without_staff;
+    staff PermitGroupChange(PermitGroupChange) => staff::waiting::permit;
+    staff ChangePerson(Box<ChangePerson>) => staff::people::change_person;
+    plain RecoverPerson(Box<RecoverPerson>) => staff::people::recover_person;
+    plain Enrol(Box<Enrol>) => staff::sign_in::enrol;
+    plain SignIn(Box<SignIn>) => staff::sign_in::sign_in;
+    staff MakeToken(Box<MakeToken>) => staff::tokens::make_token;
+    staff EndToken(EndToken) => staff::tokens::end_token;
+    plain NoteActs(NoteActs) => audit::notes::note_acts;
+    plain RecordCheckpoint(Checkpoint) => audit::witness::record_checkpoint;
+    plain WitnessTree(Box<WitnessTree>) => audit::witness::witness_tree;
+    plain ChangeDirectory(Box<DirectoryChange>) => directory::change::change_directory;
+    staff SetActPolicy(ActPolicy) => staff::waiting::set_act_policy;
+    staff WitnessAnew(WitnessAnew) => audit::witness::witness_anew;
+    plain Reseal(Reseal) => machine::reseal::reseal;
+    staff SetAccountingPolicy(Box<AccountingPolicy>) => accounting::terms::set::set_policy;
+    staff SetAgreement(Box<Agreement>) => accounting::terms::set::set_agreement;
+    staff SetLayout(Box<SetLayout>) => accounting::terms::set::set_layout;
+    staff SetFeePlan(Box<FeePlan>) => accounting::fees::accrue::set_fee_plan;
+    staff CloseCdrFile(CloseCdrFile) => accounting::cdrs::files::close_by_hand;
+    plain RecordCdrFiles(RecordCdrFiles) => accounting::cdrs::files::record_files;
+    staff RecordCdrReceipt(Box<RecordCdrReceipt>) => accounting::cdrs::receipt::record_receipt;
+    staff TakeFile(Box<TakeFile>) => accounting::reconciliation::take::take_file;
+    plain RecordMatch(Box<RecordMatch>) => accounting::reconciliation::record::record_match;
+    staff Adjust(Adjust) => accounting::balancing::adjust::adjust;
+    staff DecideAdjustment(DecideAdjustment) => accounting::balancing::adjust::decide_adjustment;
+    staff ReverseAdjustment(ReverseAdjustment) => accounting::balancing::adjust::reverse_adjustment;
+    staff Settle(Settle) => accounting::settlement::settle::settle;
+    staff DecideSettlement(DecideSettlement) => accounting::settlement::settle::decide_settlement;
+    staff SetPayoutAccount(Box<SetPayoutAccount>) => accounting::settlement::instruct::set_payout_account;
+    staff InstructPayouts(InstructPayouts) => accounting::settlement::instruct::instruct_payouts;
+    plain RecordPayoutFile(RecordPayoutFile) => accounting::settlement::instruct::record_payout_file;
+    staff RecordPayout(RecordPayout) => accounting::settlement::statement::record_payout;
+    plain RecordDayCheck(Box<RecordDayCheck>) => accounting::days::close::record_check;
+    plain RepairClearing(Box<RepairClearing>) => accounting::days::repair::repair_clearing;
+    plain RecordNetting(Box<Netting>) => accounting::days::close::record_netting;
+    plain PostPositions(Box<PostPositions>) => accounting::days::close::post_positions;
+    plain CertifyDay(Box<CertifyDay>) => accounting::days::close::certify_day;
+    plain SetColdPolicy(ColdPolicy) => cold::leave::set_policy;
+    plain Recall(Recall) => cold::recall::recall;
+    plain NoOp since TEST => machine::raise_version::no_op;
 }
 
-/// Placeholder rule for commands that wrap another command, which `machine::execute` handles itself. It is reached only
-/// when such a command is nested in an approval request, and refuses it.
-const fn envelope<T>(_: &mut State, _: &T) -> Result<Outcome, Refusal> {
+/// Refuses a decision without a staff origin. `staff::approval` applies all others.
+const fn refuse_without_staff(_: &mut State, _: &DecideAct) -> Result<Outcome, Refusal> {
     Err(Refusal::NotPermitted)
 }

@@ -80,7 +80,7 @@ impl State {
             let reply = reply_to(self, command);
             self.books.check();
             suspense::check(self);
-            self.entry.notes = CommandNotes::default();
+            (self.entry.notes, self.entry.actor) = (CommandNotes::default(), None);
             if !cuts_first {
                 cut::begin_entry(self);
             }
@@ -107,8 +107,7 @@ fn reply_to(state: &mut State, command: &Command) -> Reply {
     let Some(request) = command.request else {
         return Reply { outcome: execute(state, command), index: state.index, replayed: false };
     };
-    let inner = if let Verb::AskAct(wrapper) = &command.verb { &wrapper.verb } else { &command.verb };
-    let order = match *inner {
+    let order = match command.verb {
         Verb::ReverseOrder(ReverseOrder { order, .. })
         | Verb::RefundOrder(RefundOrder { order, .. })
         | Verb::RevealCards(RevealCards { order, .. }) => Some(order),
@@ -143,16 +142,16 @@ fn execute(state: &mut State, Command { origin, verb, .. }: &Command) -> Outcome
     if verb.since() > state.version || state.entry.is_full() {
         return Outcome::Refused(Refusal::NotYet);
     }
-    let run = |state: &mut State| {
-        let result = match verb {
-            Verb::AskAct(request) => approval::ask_act(state, request),
-            Verb::DecideAct(decision) => approval::decide_act(state, decision),
-            _ => verb.decide(state),
-        };
-        result.unwrap_or_else(Outcome::Refused)
-    };
+    let run = |state: &mut State| verb.decide(state).unwrap_or_else(Outcome::Refused);
     match origin {
         Origin::Local => run(state),
+        Origin::Staff { actor, reason } => {
+            approval::execute(state, **actor, reason, verb).unwrap_or_else(Outcome::Refused)
+        }
+        Origin::Named(name) => {
+            state.entry.actor = Some(**name);
+            run(state)
+        }
         Origin::Province { note, evidence } => {
             let run = |state: &mut State| match note {
                 Some(note) => events::with_note(state, **note, run),

@@ -2,6 +2,8 @@
 
 use serde::Deserialize;
 use serde::Serialize;
+use serde_json::json;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::accounts::policy::Policy;
@@ -9,6 +11,8 @@ use crate::base::ids::Msisdn;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::number_plan::{NumberPlan, Operator, Ported, previous_home};
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
@@ -40,6 +44,14 @@ pub struct PortNumber {
     pub operator: Operator,
     /// Log time from which the new operator serves it.
     pub from: LogTime,
+}
+
+impl StaffCommand for PortNumber {
+    fn case(&self, _: &State) -> Case {
+        Case::new(Act::NumberPort, "number-plan")
+            .customer(Some(self.msisdn))
+            .after(json!({ "from": self.from.to_string(), "operator": self.operator }))
+    }
 }
 
 /// Records that a number is ported to another operator or back to us. A future porting does not affect the current
@@ -74,4 +86,32 @@ pub(crate) fn set_policy(state: &mut State, policy: &Policy) -> Result<Outcome, 
     }
     state.policy = Arc::new(policy.clone());
     Ok(Outcome::Done)
+}
+
+impl StaffCommand for Policy {
+    fn case(&self, state: &State) -> Case {
+        Case::new(Act::PolicySet, "policy").before(state.policy()).after(self)
+    }
+}
+
+impl StaffCommand for NumberPlan {
+    fn case(&self, state: &State) -> Case {
+        Case::new(Act::PlanInstall, "number-plan")
+            .before(plan_difference(state.plan(), self))
+            .after(plan_difference(self, state.plan()))
+    }
+}
+
+/// Returns the first entries of `plan` that `other` lacks, and the number of the rest.
+fn plan_difference(plan: &NumberPlan, other: &NumberPlan) -> serde_json::Value {
+    const SHOWN_MAX: usize = 200;
+    let known: BTreeMap<_, _> = other.ranges.iter().map(|range| (range.first, range)).collect();
+    let ranges = plan.ranges.iter().filter(|range| known.get(&range.first) != Some(range));
+    let ported = plan.ported.iter().filter(|(number, row)| other.ported.get(number) != Some(row));
+    let count = ranges.clone().count() + ported.clone().count();
+    let ranges = ranges.map(|range| (format!("{}-{} {}", range.first, range.last, range.province), range.operator));
+    let ported = ported.map(|(number, row)| (format!("{} {}", number.masked(), row.from), row.operator));
+    let shown = ranges.chain(ported).take(SHOWN_MAX).map(|(line, operator)| format!("{line} {}", json!(operator)));
+    let more = (count > SHOWN_MAX).then(|| format!("and {} more", count - SHOWN_MAX));
+    json!({ "epoch": plan.epoch, "lines": shown.chain(more).collect::<Vec<_>>() })
 }

@@ -4,9 +4,12 @@
 use crate::base::ids::OrderId;
 use crate::orders;
 use crate::orders::{OrderEvent, OrderStatus, ReversalReason, reversal};
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 #[cfg(feature = "mutants")]
 #[expect(clippy::disallowed_types, reason = "that is the fault")]
@@ -19,6 +22,18 @@ fn in_map_order(answers: &[(OrderId, bool)]) -> Vec<(OrderId, bool)> {
 pub struct RecordDeliveries {
     /// Each order, with `true` if the SP accepted it.
     pub answers: Vec<(OrderId, bool)>,
+}
+
+impl StaffCommand for RecordDeliveries {
+    fn case(&self, state: &State) -> Case {
+        match self.answers[..] {
+            [(order, delivered)] => {
+                Case::of_order(state, Act::OrderSettleDelivery, order).after(json!({ "delivered": delivered }))
+            }
+            // Staff record one delivery at a time; no role has this permission.
+            _ => Case::new(Act::PartnerCall, "deliveries"),
+        }
+    }
 }
 
 /// Marks accepted orders as delivered and reverses refused ones. Idempotent; orders that are unknown or await no

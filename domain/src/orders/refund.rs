@@ -16,6 +16,8 @@ use crate::orders::payment::PaymentStatus;
 use crate::orders::{OrderEvent, OrderStatus};
 use crate::rails::payment_calls;
 use crate::sms::templates::SmsText;
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::{OrderedChange, PostingReason};
@@ -32,6 +34,12 @@ pub struct RefundOrder {
     pub amount: Money,
     /// The requester's reason; recorded in the journal.
     pub note: String,
+}
+
+impl StaffCommand for RefundOrder {
+    fn case(&self, state: &State) -> Case {
+        Case::of_order(state, Act::OrderRefund, self.order).returning(self.amount, &self.note)
+    }
 }
 
 /// Refunds `amount` (fen) of a delivered order. For a local subscriber the refund posts in this log entry; otherwise

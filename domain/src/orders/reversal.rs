@@ -12,6 +12,7 @@ use crate::accounting::events::Owed;
 use crate::accounts::movement;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::base::ids::{AnyId, OrderId, PaymentId, ReversalId};
+use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::cold::{Pin, keys, pins};
 use crate::fulfilment::lottery::{awards, draws};
@@ -22,6 +23,8 @@ use crate::orders::{Order, OrderEvent, OrderStatus, ReversalReason, confirmation
 use crate::rails::{give_up, payment_calls};
 use crate::sms::templates::SmsText;
 use crate::sps::events;
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::{OrderedChange, PostingReason};
@@ -38,6 +41,13 @@ pub struct ReverseOrder {
     pub reason: ReversalReason,
     /// The requester's reason; recorded in the journal.
     pub note: String,
+}
+
+impl StaffCommand for ReverseOrder {
+    fn case(&self, state: &State) -> Case {
+        let amount = state.order(self.order).map_or(Money::ZERO, |order| order.amount);
+        Case::of_order(state, Act::OrderReverse, self.order).returning(amount, &self.note)
+    }
 }
 
 /// Reverses an order on request.

@@ -19,9 +19,6 @@ pub(crate) struct ProductRows {
     pub(crate) references: GoodsReferences,
 }
 
-/// Default uploader name, used if the caller gives none.
-pub const UNNAMED_UPLOADER: &str = "uploader";
-
 /// The application a product belongs to (product §3).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Application {

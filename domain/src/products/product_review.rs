@@ -8,22 +8,34 @@
 use crate::base::ids::{GoodsReference, ProductId};
 use crate::base::refusal::Refusal;
 use crate::number_plan::visibility::Scope;
-use crate::products::{Product, ProductStatus, Terms, UNNAMED_UPLOADER, national_goods};
+use crate::products::{Product, ProductStatus, Terms, national_goods};
 use crate::sps::admission;
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand, check_not_maker};
 use crate::state::State;
 use crate::state::journal::OrderedChange;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
-/// Command to upload a product, or a new version of one, for review.
+/// Command to upload a product, or a new version of one, for review. No uploader of a revision can review it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct UploadProduct {
     /// The product to create or change.
     pub target: UploadTarget,
     /// The terms of the new version.
     pub terms: Terms,
-    /// The uploading user. Neither this user nor earlier uploaders of the same revision can review it.
-    pub by: String,
+}
+
+impl StaffCommand for UploadProduct {
+    fn case(&self, state: &State) -> Case {
+        let case = match self.target {
+            UploadTarget::Existing(id) => Case::of_product(state, Act::ProductUpload, id),
+            UploadTarget::New | UploadTarget::Referenced(_) => Case::of_sp(Act::ProductUpload, self.terms.sp),
+        };
+        Case { sp: case.sp.filter(|sp| *sp == self.terms.sp), ..case }
+            .after(json!({ "price": self.terms.price.to_string(), "title": self.terms.title }))
+    }
 }
 
 /// The product that an [`UploadProduct`] creates or changes.
@@ -46,19 +58,14 @@ impl From<Option<ProductId>> for UploadTarget {
 /// Separator between the names of several uploaders.
 const NAME_SEPARATOR: &str = "、";
 
-/// Returns `true` if `by` is one of `names`, ignoring ASCII case.
-fn is_one_of(names: &str, by: &str) -> bool {
-    names.eq_ignore_ascii_case(by) || names.split(NAME_SEPARATOR).any(|name| name.eq_ignore_ascii_case(by))
-}
-
 /// Applies [`UploadProduct`].
 pub(crate) fn upload(
     state: &mut State,
-    upload @ UploadProduct { target, terms, by }: &UploadProduct,
+    upload @ UploadProduct { target, terms }: &UploadProduct,
 ) -> Result<Outcome, Refusal> {
     match *target {
-        UploadTarget::New => upload_product(state, None, terms, by),
-        UploadTarget::Existing(product) => upload_product(state, Some(product), terms, by),
+        UploadTarget::New => upload_product(state, None, terms),
+        UploadTarget::Existing(product) => upload_product(state, Some(product), terms),
         UploadTarget::Referenced(reference) => upload_referenced(state, reference, upload),
     }
 }
@@ -89,7 +96,7 @@ fn upload_referenced(state: &mut State, reference: GoodsReference, upload: &Uplo
     if let Some(known) = state.uploaded_before(upload)? {
         return Ok(Outcome::Product(known));
     }
-    let outcome = upload_product(state, None, &upload.terms, &upload.by)?;
+    let outcome = upload_product(state, None, &upload.terms)?;
     let Outcome::Product(id) = outcome else { unreachable!("a new product waits for its review") };
     let key = (upload.terms.sp, reference);
     state.entry.digest.feed(&(key, id));
@@ -102,12 +109,7 @@ fn upload_referenced(state: &mut State, reference: GoodsReference, upload: &Uplo
 /// # Errors
 /// In this order: SP unknown or suspended; [`Refusal::WrongPlaceForScope`]; invalid price;
 /// [`Refusal::PriceAboveGrade`]; [`Refusal::ProductNotFound`].
-pub(crate) fn upload_product(
-    state: &mut State,
-    product: Option<ProductId>,
-    terms: &Terms,
-    by: &str,
-) -> Result<Outcome, Refusal> {
+pub(crate) fn upload_product(state: &mut State, product: Option<ProductId>, terms: &Terms) -> Result<Outcome, Refusal> {
     if state.sp(terms.sp).ok_or(Refusal::SpNotFound)?.suspended {
         return Err(Refusal::SpSuspended);
     }
@@ -129,16 +131,17 @@ pub(crate) fn upload_product(
 
     // All checks have passed; nothing below may fail.
     let id = product.unwrap_or_else(|| state.ids.issue(state.now, state.province));
+    let uploader = state.entry.actor_name();
     let was_on_sale = match state.products.by_id.get_mut(&id) {
         Some(product) => {
             product.versions.push(terms);
             // Earlier uploaders of an unapproved revision remain barred from reviewing it.
             let unapproved = matches!(product.status, ProductStatus::InReview | ProductStatus::Rejected { .. });
             if !unapproved {
-                by.clone_into(&mut product.uploaded_by);
-            } else if !is_one_of(&product.uploaded_by, by) {
+                product.uploaded_by = uploader;
+            } else if !product.uploaded_by.split(NAME_SEPARATOR).any(|name| name == uploader) {
                 product.uploaded_by.push_str(NAME_SEPARATOR);
-                product.uploaded_by.push_str(by);
+                product.uploaded_by.push_str(&uploader);
             }
             product.uploaded_at = state.now;
             std::mem::replace(&mut product.status, ProductStatus::InReview) == ProductStatus::Published
@@ -148,7 +151,7 @@ pub(crate) fn upload_product(
                 id,
                 versions: vec![terms],
                 status: ProductStatus::InReview,
-                uploaded_by: by.to_owned(),
+                uploaded_by: uploader,
                 uploaded_at: state.now,
             };
             state.products.by_id.insert(id, product);
@@ -178,18 +181,21 @@ pub struct ReviewProduct {
     pub product: ProductId,
     /// The reason for a rejection, or `None` to approve.
     pub rejected: Option<String>,
-    /// The reviewer; must not be an uploader. May be empty only if the uploader is [`UNNAMED_UPLOADER`].
-    pub by: String,
+}
+
+impl StaffCommand for ReviewProduct {
+    fn case(&self, state: &State) -> Case {
+        Case::of_product(state, Act::ProductReview, self.product).after(json!({ "rejected": self.rejected }))
+    }
 }
 
 /// Approves a product, or rejects it with a reason.
 ///
 /// # Errors
-/// In this order: [`Refusal::ProductNotFound`], [`Refusal::WrongProductStatus`], [`Refusal::ReviewedByUploader`],
-/// [`Refusal::ReviewerUnnamed`].
+/// In this order: [`Refusal::ProductNotFound`], [`Refusal::WrongProductStatus`], [`Refusal::DecidedByMaker`].
 pub(crate) fn review_product(
     state: &mut State,
-    ReviewProduct { product, rejected, by }: &ReviewProduct,
+    ReviewProduct { product, rejected }: &ReviewProduct,
 ) -> Result<Outcome, Refusal> {
     let id = *product;
     let rejected = rejected.as_deref();
@@ -197,17 +203,12 @@ pub(crate) fn review_product(
     if product.status != ProductStatus::InReview {
         return Err(Refusal::WrongProductStatus);
     }
-    if is_one_of(&product.uploaded_by, by) {
-        return Err(Refusal::ReviewedByUploader);
-    }
-    if by.is_empty() && product.uploaded_by != UNNAMED_UPLOADER {
-        return Err(Refusal::ReviewerUnnamed);
-    }
+    check_not_maker(state.entry.actor, product.uploaded_by.split(NAME_SEPARATOR))?;
     state.products.by_id.get_mut(&id).expect("just found").status = match rejected {
         Some(reason) => ProductStatus::Rejected { reason: reason.to_owned() },
         None => ProductStatus::Approved,
     };
-    state.entry.record_ordered(OrderedChange::Review(id), by, rejected.unwrap_or_default());
+    state.entry.record_ordered(OrderedChange::Review(id), &state.entry.actor_name(), rejected.unwrap_or_default());
     Ok(Outcome::Product(id))
 }
 
@@ -216,6 +217,12 @@ pub(crate) fn review_product(
 pub struct PublishProduct {
     /// The approved product.
     pub product: ProductId,
+}
+
+impl StaffCommand for PublishProduct {
+    fn case(&self, state: &State) -> Case {
+        Case::of_product(state, Act::ProductPublish, self.product)
+    }
 }
 
 /// Puts an approved product on sale.
@@ -242,6 +249,12 @@ pub struct WithdrawProduct {
     pub product: ProductId,
 }
 
+impl StaffCommand for WithdrawProduct {
+    fn case(&self, state: &State) -> Case {
+        Case::of_product(state, Act::ProductWithdraw, self.product)
+    }
+}
+
 /// Takes a product off sale. It can be uploaded and reviewed again.
 ///
 /// # Errors
@@ -261,6 +274,12 @@ pub(crate) fn withdraw_product(
 pub struct DeleteProduct {
     /// The product to delete.
     pub product: ProductId,
+}
+
+impl StaffCommand for DeleteProduct {
+    fn case(&self, state: &State) -> Case {
+        Case::of_product(state, Act::ProductDelete, self.product)
+    }
 }
 
 /// Hides a product from all lists. Its row remains, because orders refer to its versions and its id must not be reused.

@@ -4,9 +4,12 @@ use crate::base::ids::SpId;
 use crate::base::refusal::Refusal;
 use crate::products::national_goods;
 use crate::sps::Sp;
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 /// Command to admit an SP without an application.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -15,6 +18,12 @@ pub struct AdmitSp {
     pub name: String,
     /// The SP's webhook URL (HTTP).
     pub notice_url: String,
+}
+
+impl StaffCommand for AdmitSp {
+    fn case(&self, _: &State) -> Case {
+        Case::new(Act::SpAdd, &self.name).after(json!({ "notice_url": self.notice_url }))
+    }
 }
 
 /// Admits an SP.
@@ -39,6 +48,12 @@ pub struct SetSpSuspended {
     pub sp: SpId,
     /// `true` to suspend, `false` to resume.
     pub suspended: bool,
+}
+
+impl StaffCommand for SetSpSuspended {
+    fn case(&self, _: &State) -> Case {
+        Case::of_sp(if self.suspended { Act::SpSuspend } else { Act::SpResume }, self.sp)
+    }
 }
 
 /// Suspends or resumes an SP. Orders in flight are not affected.

@@ -5,11 +5,11 @@ use crate::base::encoding;
 use crate::base::ids::EffectId;
 use crate::base::refusal::Refusal;
 use crate::cold::{Pin, pins};
-use crate::machine::command::{AskAct, DecideAct, Verb};
+use crate::machine::command::{DecideAct, Verb};
 use crate::sms::tell::tell_number;
 use crate::sms::templates::SmsText;
-use crate::staff::case::{Case, in_name_of};
-use crate::staff::{Act, ActStatus, Approval, AskedAct, DAY_MS, Name, Rights, Role, tokens};
+use crate::staff::case::{Case, check_not_maker};
+use crate::staff::{Act, ActStatus, Actor, Approval, AskedAct, DAY_MS, Name, Rights, Role, tokens};
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::JournalRecord;
@@ -28,25 +28,27 @@ pub struct Preview {
     pub effects: Vec<Effect>,
 }
 
-pub(crate) fn ask_act(state: &mut State, ask: &AskAct<Verb>) -> Result<Outcome, Refusal> {
-    let rights = state.rights_of(ask.by, state.now);
-    let mut ask = ask.clone();
-    if let Some(rights) = &rights {
-        ask.verb = in_name_of(ask.verb, rights.name);
+/// Applies a command with a staff origin: checks the permission, runs the command or stores it for approval, and writes
+/// the audit record.
+pub(crate) fn execute(state: &mut State, actor: Actor, reason: &str, verb: &Verb) -> Result<Outcome, Refusal> {
+    if let Verb::DecideAct(decision) = verb {
+        return decide_act(state, actor, decision);
     }
-    match &ask.verb {
-        Verb::RefundOrder(refund) => ask.reason.clone_from(&refund.note),
-        Verb::ReverseOrder(reversal) => ask.reason.clone_from(&reversal.note),
-        _ => {}
+    let rights = state.rights_of(actor, state.now);
+    let mut case = verb.case(state).ok_or(Refusal::NotPermitted)?;
+    // Users of an SP handle its orders without a checker.
+    if case.order.is_some() && rights.as_ref().is_some_and(|rights| rights.sp.is_some()) {
+        case.act = Act::OwnOrder;
     }
-    let by_sp = rights.as_ref().is_some_and(|rights| rights.sp.is_some());
-    let case = state.case_of(&ask.verb, by_sp).ok_or(Refusal::NotPermitted)?;
-    let line = line_of(&case, rights.as_ref().map_or_else(|| ask.by.to_string(), Rights::to_string), &ask.reason);
-    let result = check_maker(rights, &case).and_then(|maker| match &ask.verb {
-        verb if verb.since() > state.version => Err(Refusal::NotYet),
-        Verb::TopUpCash(cash) => tokens::within_ceiling(state, (maker, cash.amount), |state| ask.verb.decide(state)),
-        verb if case.act.rule().approves.is_empty() => verb.decide(state),
-        _ => keep(state, ask, maker, &case),
+    let reason = case.reason.as_deref().unwrap_or(reason);
+    let line = line_of(&case, rights.as_ref().map_or_else(|| actor.to_string(), Rights::to_string), reason);
+    let result = check_maker(rights, &case).and_then(|maker| {
+        state.entry.actor = Some(maker);
+        match verb {
+            Verb::TopUpCash(cash) => tokens::within_ceiling(state, (maker, cash.amount), |state| verb.decide(state)),
+            _ if case.act.rule().approves.is_empty() => verb.decide(state),
+            _ => keep(state, (actor, maker), reason, verb, &case),
+        }
     });
     line::record(state, line, result)
 }
@@ -58,9 +60,10 @@ fn line_of(case: &Case, who: impl ToString, reason: &str) -> Line {
 
 fn check_maker(rights: Option<Rights>, case: &Case) -> Result<Name, Refusal> {
     let rights = rights.filter(|rights| rights.may_begin(case.act)).ok_or(Refusal::NotPermitted)?;
-    let is_personal = matches!(case.act, Act::TokenMake | Act::SignOut);
-    if rights.sp.is_some() && rights.sp != case.sp && !is_personal {
-        return Err(Refusal::SpNotFound);
+    match case.owner {
+        Some(owner) if owner != rights.name => return Err(Refusal::NotPermitted),
+        None if rights.sp.is_some() && rights.sp != case.sp => return Err(Refusal::SpNotFound),
+        _ => {}
     }
     check_not_own(&rights, case).map(|()| rights.name)
 }
@@ -69,8 +72,14 @@ fn check_not_own(rights: &Rights, case: &Case) -> Result<(), Refusal> {
     if case.customer.is_some() && case.customer == rights.msisdn { Err(Refusal::OwnAffair) } else { Ok(()) }
 }
 
-fn keep(state: &mut State, ask: AskAct<Verb>, maker: Name, case: &Case) -> Result<Outcome, Refusal> {
-    state.preview(&ask.verb)?;
+fn keep(
+    state: &mut State,
+    (by, maker): (Actor, Name),
+    reason: &str,
+    verb: &Verb,
+    case: &Case,
+) -> Result<Outcome, Refusal> {
+    state.preview(maker, verb)?;
     let recent = || state.asked_acts().filter(|row| row.maker == maker && state.now.ms_since(row.at) < DAY_MS);
     if recent().filter(|row| row.status == ActStatus::Waiting).count() >= WAITING_MAX {
         return Err(Refusal::TooManyOfOnePerson);
@@ -82,11 +91,11 @@ fn keep(state: &mut State, ask: AskAct<Verb>, maker: Name, case: &Case) -> Resul
     let approvers = if is_large { vec![Role::Finance] } else { case.act.rule().approves.to_vec() };
     let (id, at) = (state.ids.issue(state.now, state.province), state.now);
     let lapses_at = at.plus_ms(policy.asked_lapses_ms);
-    pins::pin(state, &ask.verb, Pin::Act(id));
+    pins::pin(state, verb, Pin::Act(id));
     let mut command = Vec::new();
-    encoding::encode_onto(&ask.verb, &mut command);
+    encoding::encode_onto(verb, &mut command);
     let command = command.into();
-    let (AskAct { by, reason, .. }, act, status) = (ask, case.act.rule().name.to_owned(), ActStatus::Waiting);
+    let (reason, act, status) = (reason.to_owned(), case.act.rule().name.to_owned(), ActStatus::Waiting);
     let row = AskedAct { id, maker, reason, lapses_at, approvers, status, by, at, command, act, customer, returned };
     state.entry.digest.feed(&row);
     state.staff.asked.insert(id, row);
@@ -94,9 +103,9 @@ fn keep(state: &mut State, ask: AskAct<Verb>, maker: Name, case: &Case) -> Resul
     Ok(Outcome::ActWaits(id))
 }
 
-pub(crate) fn decide_act(state: &mut State, decision: &DecideAct) -> Result<Outcome, Refusal> {
-    let rights = state.rights_of(decision.by, state.now);
-    let who = rights.as_ref().map_or_else(|| decision.by.to_string(), Rights::to_string);
+fn decide_act(state: &mut State, actor: Actor, decision: &DecideAct) -> Result<Outcome, Refusal> {
+    let rights = state.rights_of(actor, state.now);
+    let who = rights.as_ref().map_or_else(|| actor.to_string(), Rights::to_string);
     let attempt = Line { reason: decision.reason.clone(), ..Line::new(Act::ActDecide, who).about(decision.act) };
     let checked = state.asked_act(decision.act).cloned().ok_or(Refusal::ActNotFound).and_then(|row| {
         let rights = rights.ok_or(Refusal::NotPermitted)?;
@@ -116,11 +125,8 @@ pub(crate) fn decide_act(state: &mut State, decision: &DecideAct) -> Result<Outc
         line::append(state, Line { reason: decision.reason.clone(), ..line }, LineOutcome::Refused("rejected"));
         return Ok(Outcome::Done);
     }
-    let mut verb = row.verb();
-    if let Verb::RenewDocument(ask) = &mut verb {
-        ask.checked_by = second.to_string();
-    }
-    let result = verb.decide(state);
+    state.entry.actor = Some(row.maker);
+    let result = row.verb().decide(state);
     if let Err(refusal) = line::record(state, line, result) {
         // It goes on waiting: the cause may pass.
         state.staff.asked.insert(row.id, row);
@@ -142,7 +148,7 @@ impl AskedAct {
     /// Never: only a command with a case is kept.
     #[must_use]
     pub fn case(&self, state: &State) -> Case {
-        state.case_of(&self.verb(), false).expect("it had a case when it was asked")
+        self.verb().case(state).expect("it had a case when it was asked")
     }
 
     /// Its command.
@@ -161,10 +167,10 @@ impl State {
     /// # Errors
     /// The refusal that [`DecideAct`] would give before it runs the command.
     pub fn check_decision(&self, row: &AskedAct, second: &Rights, approves: bool) -> Result<(), Refusal> {
-        let is_maker = second.name == row.maker;
-        if is_maker && approves {
-            return Err(Refusal::DecidedByMaker);
+        if approves {
+            check_not_maker(Some(second.name), [row.maker.to_string().as_str()])?;
         }
+        let is_maker = second.name == row.maker;
         if !(second.may_begin(Act::ActDecide) && (is_maker || second.has_any(&row.approvers))) {
             return Err(Refusal::NotPermitted);
         }
@@ -186,13 +192,13 @@ impl State {
         check_not_own(second, &case)
     }
 
-    /// Runs `verb` on a copy.
+    /// Runs `verb` on a copy, on behalf of `maker`.
     ///
     /// # Errors
     /// The refusal that it would get now.
-    pub fn preview(&self, verb: &Verb) -> Result<Preview, Refusal> {
+    pub fn preview(&self, maker: Name, verb: &Verb) -> Result<Preview, Refusal> {
         let mut copy = self.clone();
-        (copy.entry.index, copy.entry.at) = (self.index, self.now);
+        (copy.entry.index, copy.entry.at, copy.entry.actor) = (self.index, self.now, Some(maker));
         if let Outcome::Refused(refusal) = verb.decide(&mut copy)? {
             return Err(refusal);
         }

@@ -1,7 +1,7 @@
 //! Staff (系统权限管理, product §9.1.1): people and their roles, tokens, the table of acts, and the second person.
 //!
 //! ```text
-//!  AskAct{by, verb} ─▶ its act ─▶ may `by` begin it? ─▶ alone ─▶ the verb runs ───────────────┐
+//!  Origin::Staff ─▶ its act ─▶ may the actor begin it? ─▶ alone ─▶ the verb runs ───────────────┐
 //!                                                       └─▶ row M… ─▶ DecideAct ─▶ it runs ──┴─▶ audit line, same entry
 //! ```
 

@@ -1,10 +1,13 @@
 //! People: added, given roles, suspended, and invited to set their factors.
 
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use crate::audit::line::{self, Line};
+use crate::base::ids::Msisdn;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
+use crate::staff::case::{Case, StaffCommand};
 use crate::staff::{Act, DAY_MS, Grant, Name, Person, Role, SecretDigest, tokens, waiting};
 use crate::state::State;
 use crate::state::outcome::Outcome;
@@ -21,6 +24,28 @@ pub struct ChangePerson {
     pub name: Name,
     /// The change.
     pub change: PersonChange,
+}
+
+impl StaffCommand for ChangePerson {
+    fn case(&self, state: &State) -> Case {
+        let name = self.name;
+        match &self.change {
+            PersonChange::Add(new, _) => Case::new(Act::PersonAdd, name).after(audit_json(new)),
+            PersonChange::Grant(new) => Case::new(Act::PersonRole, name)
+                .before(state.person(name).map(|row| audit_json(&row.grant)))
+                .after(audit_json(new)),
+            PersonChange::Invite(_) => Case::new(Act::PersonFactor, name),
+            PersonChange::Suspend => Case::new(Act::PersonSuspend, name),
+            PersonChange::SignOut => Case { owner: Some(name), ..Case::new(Act::SignOut, name) },
+        }
+    }
+}
+
+fn audit_json(grant: &Grant) -> serde_json::Value {
+    json!({
+        "company_account": grant.company_account, "msisdn": grant.msisdn.map(Msisdn::masked),
+        "roles": grant.roles.iter().map(|role| role.name()).collect::<Vec<_>>(), "sp_id": grant.sp.map(|sp| sp.to_string()),
+    })
 }
 
 /// A change of a person.

@@ -1,10 +1,12 @@
 //! Bearer tokens of scripts and channels, kept by their digests.
 
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
-use crate::staff::{DAY_MS, Holder, MakeToken, Name, SecretDigest, Token};
+use crate::staff::case::{Case, StaffCommand};
+use crate::staff::{Act, DAY_MS, Holder, MakeToken, Name, SecretDigest, Token};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
@@ -39,6 +41,13 @@ pub(crate) fn make_token(state: &mut State, ask: &MakeToken) -> Result<Outcome, 
 pub struct EndToken {
     /// Its name.
     pub name: Name,
+}
+
+impl StaffCommand for EndToken {
+    fn case(&self, state: &State) -> Case {
+        let is_channel = state.token(self.name).is_some_and(|token| token.made.maker().is_none());
+        Case::new(if is_channel { Act::ChannelEnd } else { Act::TokenEnd }, self.name)
+    }
 }
 
 pub(crate) fn end_token(state: &mut State, ask: &EndToken) -> Result<Outcome, Refusal> {
@@ -100,5 +109,20 @@ impl State {
     /// All tokens, by name.
     pub fn tokens(&self) -> impl Iterator<Item = &Token> {
         self.staff.tokens.iter().map(|(_, token)| token)
+    }
+}
+
+impl StaffCommand for MakeToken {
+    fn case(&self, _: &State) -> Case {
+        let Self { name, days, from, .. } = self;
+        match &self.holder {
+            Holder::Script { maker, roles } => {
+                let roles: Vec<_> = roles.iter().map(|role| role.name()).collect();
+                Case { owner: Some(*maker), ..Case::new(Act::TokenMake, name) }
+                    .after(json!({ "days": days, "from": from, "roles": roles }))
+            }
+            Holder::Channel { cash_a_day } => Case::new(Act::ChannelSet, name)
+                .after(json!({ "daily_ceiling": cash_a_day.to_string(), "days": days, "from": from })),
+        }
     }
 }

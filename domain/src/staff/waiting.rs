@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 use crate::audit::line::{self, Line, LineOutcome};
 use crate::base::ids::{ActId, IssuedId, OrderId};
 use crate::base::refusal::Refusal;
-use crate::staff::{ActPolicy, ActStatus, Actor, Approval, AskedAct, DAY_MS, Name};
+use crate::staff::case::{Case, StaffCommand};
+use crate::staff::{Act, ActPolicy, ActStatus, Approval, AskedAct, DAY_MS, Name};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
@@ -13,24 +14,11 @@ use crate::state::timer::{Timer, TimerKind};
 /// Time that a row is kept after its deadline, in ms; the audit log has it for longer.
 const KEPT_MS: u64 = 6 * DAY_MS;
 
-/// Have a command done in somebody's name: at once, or after approval.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct AskAct<V> {
-    /// The proved caller.
-    pub by: Actor,
-    /// Their reason; may be empty.
-    pub reason: String,
-    /// The command.
-    pub verb: V,
-}
-
 /// Approve or reject a waiting act. Its maker may reject it, too.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct DecideAct {
     /// The waiting act.
     pub act: ActId,
-    /// The proved caller.
-    pub by: Actor,
     /// False rejects it.
     pub approved: bool,
     /// Their reason; may be empty.
@@ -44,6 +32,12 @@ pub struct PermitGroupChange {
     pub of_members: bool,
     /// The change, for the approver.
     pub change: String,
+}
+
+impl StaffCommand for PermitGroupChange {
+    fn case(&self, _: &State) -> Case {
+        Case::new(if self.of_members { Act::GroupChange } else { Act::LeaderTransfer }, "group").after(&self.change)
+    }
 }
 
 pub(crate) const fn permit(_: &mut State, _: &PermitGroupChange) -> Outcome {
@@ -136,5 +130,11 @@ impl State {
     pub fn approvals_of(&self, order: OrderId) -> impl Iterator<Item = (ActId, Approval)> {
         let rows = self.staff.approvals.iter_from((order, ActId::from_bits(0)));
         rows.take_while(move |((of, _), _)| *of == order).map(|((_, act), row)| (*act, *row))
+    }
+}
+
+impl StaffCommand for ActPolicy {
+    fn case(&self, state: &State) -> Case {
+        Case::new(Act::PolicySet, "act-policy").before(state.act_policy()).after(self)
     }
 }

@@ -3,7 +3,7 @@
 
 use crate::accounting::noted::CommandNotes;
 use crate::base::digest::EntryDigest;
-use crate::base::ids::RecordPosition;
+use crate::base::ids::{RecordPosition, StaffName};
 use crate::base::time::LogTime;
 use crate::state::journal::{JournalBody, JournalRecord, OrderedChange};
 use crate::state::outcome::Divergence;
@@ -29,6 +29,9 @@ pub(crate) struct Entry {
     pub(crate) diverged: Option<Divergence>,
     /// Accounting context of the command being applied.
     pub(crate) notes: CommandNotes,
+    /// The authenticated actor of the command being applied: a staff user (also behind a script's token), a channel or
+    /// a named caller. While an approved command runs, its maker. `None` for the node itself.
+    pub(crate) actor: Option<StaffName>,
 }
 
 impl Clone for Entry {
@@ -38,6 +41,11 @@ impl Clone for Entry {
 }
 
 impl Entry {
+    /// Returns the name under which records show the actor of the current command.
+    pub(crate) fn actor_name(&self) -> String {
+        self.actor.map_or_else(|| "node".to_owned(), |name| name.to_string())
+    }
+
     /// Appends a record, linked to its account's `previous` record, and returns its position.
     pub(crate) fn record(&mut self, previous: Option<RecordPosition>, body: JournalBody) -> RecordPosition {
         let offset = u16::try_from(self.journal.len()).expect("commands and records of an entry are bounded");

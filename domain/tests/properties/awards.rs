@@ -109,12 +109,7 @@ impl Fixture {
             approval_from: Money::yuan(300),
             ..Default::default()
         })));
-        world.ask(Verb::FundPool(command::FundPool {
-            sp,
-            amount: Money::yuan(5_000),
-            out: false,
-            by: "finance".into(),
-        }));
+        world.ask(Verb::FundPool(command::FundPool { sp, amount: Money::yuan(5_000), out: false }));
         Self { world, sp, bets }
     }
 
@@ -127,7 +122,6 @@ impl Fixture {
             msisdn: winner(line.bet % WINNERS),
             prize: Money::fen(line.fen),
             wanted: line.wanted,
-            by: "sp".into(),
         }))
     }
 
@@ -154,11 +148,7 @@ impl Fixture {
             }
             Interleaved::Freeze(at) => {
                 let account = frozen(self, at);
-                self.world.ask(Verb::FreezeByOffice(command::FreezeByOffice {
-                    account,
-                    until: None,
-                    by: "office".into(),
-                }));
+                self.world.ask(Verb::FreezeByOffice(command::FreezeByOffice { account, until: None }));
             }
             Interleaved::Unfreeze(at) => {
                 let account = frozen(self, at);
@@ -171,7 +161,10 @@ impl Fixture {
                 }
                 let award = waiting[pick % waiting.len()].id;
                 let approved = matches!(event, Interleaved::Approve(_));
-                self.world.ask(Verb::DecideAward(command::DecideAward { award, approved, by: "boss".into() }));
+                self.world.batch(vec![mpss_domain::Command::named(
+                    "boss".parse().expect("a name"),
+                    Verb::DecideAward(command::DecideAward { award, approved }),
+                )]);
             }
             Interleaved::Ismp(how) => self.ismp_answers(how),
             Interleaved::Later(ms) => {
@@ -179,12 +172,7 @@ impl Fixture {
                 self.world.ask(Verb::Tick);
             }
             Interleaved::Withdraw(fen) => {
-                self.world.ask(Verb::FundPool(command::FundPool {
-                    sp: self.sp,
-                    amount: Money::fen(fen),
-                    out: true,
-                    by: "f".into(),
-                }));
+                self.world.ask(Verb::FundPool(command::FundPool { sp: self.sp, amount: Money::fen(fen), out: true }));
             }
         }
     }
@@ -220,14 +208,12 @@ fn bet_product(world: &mut World, sp: SpId) -> ProductId {
         price: Money::yuan(2),
         delivery_deadline_ms: 60_000,
     };
-    let Outcome::Product(product) = world.ask(Verb::UploadProduct(command::UploadProduct {
-        target: command::UploadTarget::New,
-        terms,
-        by: "u".into(),
-    })) else {
+    let Outcome::Product(product) =
+        world.ask(Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms }))
+    else {
         panic!("not uploaded")
     };
-    world.ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "r".into() }));
+    world.ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None }));
     world.ask(Verb::PublishProduct(command::PublishProduct { product }));
     product
 }

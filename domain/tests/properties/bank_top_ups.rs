@@ -230,7 +230,7 @@ impl Race {
             2..7 => Verb::UnfreezeAccount(command::UnfreezeAccount { account: which, verdict }),
             // Closing is refused while a top-up is open.
             7 => Verb::CloseAccount(command::CloseAccount { account: which, verdict, pay_out_agent: None }),
-            _ => Verb::TopUpCash(command::TopUpCash { account, amount: Money::yuan(200), agent: "agent".into() }),
+            _ => Verb::TopUpCash(command::TopUpCash { account, amount: Money::yuan(200) }),
         };
         match self.replica.ask(verb) {
             Outcome::ToppedUp { amount, .. } => self.cash += amount,

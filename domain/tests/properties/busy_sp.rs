@@ -26,11 +26,7 @@ fn sp_at_triple_load_delivers_every_accepted_order() {
         price: Money::fen(1),
         delivery_deadline_ms: 5_000,
     };
-    world.ask(Verb::UploadProduct(command::UploadProduct {
-        target: command::UploadTarget::Existing(product),
-        terms,
-        by: "u".into(),
-    }));
+    world.ask(Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::Existing(product), terms }));
 
     let (home, mut queue, mut refused) = (province(44), VecDeque::new(), 0);
     for _ in 0..SECONDS {

@@ -81,9 +81,7 @@ impl Rush {
                 })
                 .collect();
             let amount = Money::yuan(100);
-            let top_up = |account| {
-                Command::internal(Verb::TopUpCash(command::TopUpCash { account, amount, agent: String::new() }))
-            };
+            let top_up = |account| Command::internal(Verb::TopUpCash(command::TopUpCash { account, amount }));
             world.batch(accounts.into_iter().map(top_up).collect());
         }
         let draw = Draw(cards as u64);

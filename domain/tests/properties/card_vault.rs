@@ -38,14 +38,12 @@ impl World {
         let sp = self.admit();
         let (title, application) = ("cards".into(), Application::CardSale);
         let terms = Terms { sp, title, application, scope, price: PRICE, delivery_deadline_ms: 60_000 };
-        let Outcome::Product(product) = self.ask(Verb::UploadProduct(command::UploadProduct {
-            target: command::UploadTarget::New,
-            terms,
-            by: "u".into(),
-        })) else {
+        let Outcome::Product(product) =
+            self.ask(Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms }))
+        else {
             panic!("not uploaded")
         };
-        self.ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "r".into() }));
+        self.ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None }));
         assert_eq!(self.ask(Verb::PublishProduct(command::PublishProduct { product })), Outcome::Product(product));
         product
     }
@@ -170,9 +168,8 @@ impl Fixture {
             self.world.ask(Verb::UploadProduct(command::UploadProduct {
                 target: command::UploadTarget::Existing(product),
                 terms,
-                by: "u".into(),
             }));
-            self.world.ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "r".into() }));
+            self.world.ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None }));
             self.world.ask(Verb::PublishProduct(command::PublishProduct { product }));
         }
     }

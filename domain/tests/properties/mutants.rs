@@ -14,7 +14,7 @@ fn unbalanced_posting_stops_the_replica() {
     let mut world = World::new(44);
     let account = world.open(msisdn(44, 0), None);
     world.state.set_mutant(Some(Mutant::CreditWithoutDebit));
-    world.ask(Verb::TopUpCash(command::TopUpCash { account, amount: Money::yuan(1), agent: "agent".into() }));
+    world.ask(Verb::TopUpCash(command::TopUpCash { account, amount: Money::yuan(1) }));
 }
 
 #[test]

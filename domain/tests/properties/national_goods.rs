@@ -76,7 +76,6 @@ impl Fixture {
     }
 
     fn step(&mut self, step: &Move) {
-        let by = || "lucy".to_owned();
         match *step {
             Move::Admit => {
                 let admit = Verb::AdmitSp(command::AdmitSp {
@@ -100,7 +99,6 @@ impl Fixture {
                 let upload = Verb::UploadProduct(command::UploadProduct {
                     target: command::UploadTarget::New,
                     terms: terms.clone(),
-                    by: by(),
                 });
                 if let Outcome::Product(id) = self.platform.ask(upload) {
                     self.products.push((id, terms));
@@ -116,7 +114,6 @@ impl Fixture {
                 let change = Verb::UploadProduct(command::UploadProduct {
                     target: command::UploadTarget::Existing(id),
                     terms: terms.clone(),
-                    by: by(),
                 });
                 if !matches!(self.platform.ask(change), Outcome::Refused(_)) {
                     self.products.iter_mut().filter(|(known, _)| *known == id).for_each(|row| row.1 = terms.clone());
@@ -124,11 +121,7 @@ impl Fixture {
             }
             Move::Review(product) => {
                 let Some((product, _)) = self.newest(product) else { return };
-                self.platform.ask(Verb::ReviewProduct(command::ReviewProduct {
-                    product,
-                    rejected: None,
-                    by: "rita".into(),
-                }));
+                self.platform.ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None }));
             }
             Move::Publish(product) => {
                 let Some((product, _)) = self.newest(product) else { return };

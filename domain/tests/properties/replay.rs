@@ -80,7 +80,7 @@ fn one_fen_difference_changes_later_digests() {
         let mut world = World::new(44);
         let account = world.open(msisdn(44, 0), None);
         let amount = mpss_domain::Money::fen(fen);
-        world.ask(Verb::TopUpCash(command::TopUpCash { account, amount, agent: String::new() }));
+        world.ask(Verb::TopUpCash(command::TopUpCash { account, amount }));
         // This entry is identical in both runs, so only digest chaining can reveal the earlier difference.
         world.admit();
         (world.state.digest(), world.state.content_digest())

@@ -85,8 +85,8 @@ impl Fixture {
         fixture
     }
 
-    fn apply(&mut self, verb: Verb) -> &'static str {
-        let applied = self.world.batch(vec![Command::internal(verb)]);
+    fn apply(&mut self, command: impl Into<Command>) -> &'static str {
+        let applied = self.world.batch(vec![command.into()]);
         for record in applied.journal {
             if let JournalBody::Audited { line, .. } = record.body {
                 self.lines.push(line);
@@ -103,7 +103,7 @@ impl Fixture {
     }
 
     fn ask(&mut self, by: &str, verb: Verb) -> &'static str {
-        self.apply(Verb::AskAct(Box::new(AskAct { by: actor(by), reason: String::new(), verb })))
+        self.apply(Command::staff(actor(by), verb))
     }
 
     fn refund(&mut self, by: &str, yuan: i64) -> &'static str {
@@ -118,12 +118,7 @@ impl Fixture {
     }
 
     fn decide(&mut self, by: &str, place: usize, approved: bool) -> &'static str {
-        self.apply(Verb::DecideAct(Box::new(DecideAct {
-            act: self.asked[place],
-            by: actor(by),
-            approved,
-            reason: String::new(),
-        })))
+        self.ask(by, Verb::DecideAct(Box::new(DecideAct { act: self.asked[place], approved, reason: String::new() })))
     }
 
     fn refunded(&self) -> Money {
@@ -207,6 +202,11 @@ fn token_is_limited_to_its_creator_and_expires_when_unused() {
         [fixture.ask("mei", of("cai", Role::Finance)), fixture.ask("mei-script", of("mei", Role::Service1))],
         ["not_permitted"; 2]
     );
+    assert_eq!(
+        [fixture.ask("mei", of("chen", Role::Service2)), fixture.ask("mei", change("cai", PersonChange::SignOut))],
+        ["not_permitted"; 2],
+        "the credentials of another user"
+    );
     assert_eq!(fixture.ask("an", Verb::Tick), "not_permitted", "a command without an act");
     fixture.wait(30 * DAY_MS);
     fixture.apply(Verb::NoteActs(NoteActs { used: vec![name("mei-script")], ..NoteActs::default() }));
@@ -221,7 +221,7 @@ fn token_is_limited_to_its_creator_and_expires_when_unused() {
 fn agent_cash_above_daily_limit_is_refused() {
     let mut fixture = Fixture::new();
     let (account, agent) = (fixture.account, || token("counter", Holder::Channel { cash_a_day: Money::yuan(100) }));
-    let cash = |yuan| Verb::TopUpCash(TopUpCash { account, amount: Money::yuan(yuan), agent: "another".into() });
+    let cash = |yuan| Verb::TopUpCash(TopUpCash { account, amount: Money::yuan(yuan) });
     fixture.apply(agent());
     assert_eq!([60, 41, 40].map(|yuan| fixture.ask("counter", cash(yuan))), ["done", "agent_ceiling_exceeded", "done"]);
     fixture.apply(agent());
@@ -270,7 +270,7 @@ fn number_plan_approval_shows_only_changed_range() {
     assert_eq!(world.ask(Verb::InstallNumberPlan(Box::new(plan.clone()))), Outcome::Done);
     let state = world.state;
     plan.ranges[0].province = province(65);
-    let case = state.case_of(&Verb::InstallNumberPlan(Box::new(plan)), false).expect("a case");
+    let case = Verb::InstallNumberPlan(Box::new(plan)).case(&state).expect("a case");
     assert!(case.after["lines"][0].to_string().contains(" 65 ") && case.after["lines"][1].is_null(), "{}", case.after);
 }
 

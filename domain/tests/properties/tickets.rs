@@ -86,13 +86,9 @@ impl Fixture {
         let products = [Scope::Local, Scope::Roaming].map(|scope| {
             let (title, application, price) = ("seat".into(), Application::Ticketing, Money::fen(PRICE));
             let terms = Terms { sp, title, application, scope, price, delivery_deadline_ms: 60_000 };
-            let upload = Verb::UploadProduct(command::UploadProduct {
-                target: command::UploadTarget::New,
-                terms,
-                by: "u".into(),
-            });
+            let upload = Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms });
             let Outcome::Product(product) = world.ask(upload) else { panic!("not uploaded") };
-            world.ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "r".into() }));
+            world.ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None }));
             world.ask(Verb::PublishProduct(command::PublishProduct { product }));
             product
         });

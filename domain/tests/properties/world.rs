@@ -107,8 +107,7 @@ impl World {
     }
 
     pub(crate) fn top_up(&mut self, account: AccountId, yuan: i64) {
-        let outcome =
-            self.ask(Verb::TopUpCash(command::TopUpCash { account, amount: Money::yuan(yuan), agent: "agent".into() }));
+        let outcome = self.ask(Verb::TopUpCash(command::TopUpCash { account, amount: Money::yuan(yuan) }));
         assert!(matches!(outcome, Outcome::ToppedUp { .. }), "{outcome:?}");
     }
 
@@ -128,14 +127,12 @@ impl World {
             price,
             delivery_deadline_ms: 60_000,
         };
-        let Outcome::Product(product) = self.ask(Verb::UploadProduct(command::UploadProduct {
-            target: command::UploadTarget::New,
-            terms,
-            by: "u".into(),
-        })) else {
+        let Outcome::Product(product) =
+            self.ask(Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms }))
+        else {
             panic!("not uploaded")
         };
-        self.ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "r".into() }));
+        self.ask(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None }));
         assert_eq!(self.ask(Verb::PublishProduct(command::PublishProduct { product })), Outcome::Product(product));
         product
     }

@@ -123,11 +123,10 @@ impl Stage {
 
     /// Returns the command of an accounting step, or `None` for any other step.
     pub(super) fn accounting_verb(&mut self, words: &Words<'_>) -> Result<Option<Verb>, String> {
-        let by = words.get("by").unwrap_or("mei").to_owned();
         let approved = !words.names.contains(&"no");
         Ok(Some(match words.verb {
             "cdr-policy" | "agreement" | "fee-plan" => self.terms_verb(words)?,
-            "close-file" => Verb::CloseCdrFile,
+            "close-file" => Verb::CloseCdrFile(mpss_domain::command::CloseCdrFile),
             "cdr-receipt" => {
                 self.apply(Command::internal(rendered(&self.state, &self.journal)));
                 let file = number(words.name(0)?)?;
@@ -154,23 +153,21 @@ impl Stage {
                     note: String::new(),
                     sp,
                 });
-                Verb::Adjust(Adjust { decisions: decisions.collect(), by })
+                Verb::Adjust(Adjust { decisions: decisions.collect() })
             }
             "check-adjustment" => {
-                Verb::DecideAdjustment(DecideAdjustment { adjustment: self.adjustment(words.name(0)?), approved, by })
+                Verb::DecideAdjustment(DecideAdjustment { adjustment: self.adjustment(words.name(0)?), approved })
             }
             "undo-adjustment" => Verb::ReverseAdjustment(ReverseAdjustment {
                 adjustment: self.adjustment(words.name(0)?),
                 note: String::new(),
-                by,
             }),
             "settle" => Verb::Settle(Settle {
                 counterparty: self.counterparty(words.need("with")?)?,
                 upto_day: day(words.need("upto")?)?,
-                by,
             }),
             "check-settlement" => {
-                Verb::DecideSettlement(DecideSettlement { settlement: self.settlement(words.name(0)?), approved, by })
+                Verb::DecideSettlement(DecideSettlement { settlement: self.settlement(words.name(0)?), approved })
             }
             "payout-account" => {
                 let account = SettlementAccount {
@@ -186,12 +183,11 @@ impl Stage {
             }
             "instruct" => {
                 let settlements = words.names.iter().map(|name| self.settlement(name)).collect();
-                Verb::InstructPayouts(InstructPayouts { settlements, format: PayoutFormat::Csv, by })
+                Verb::InstructPayouts(InstructPayouts { settlements, format: PayoutFormat::Csv })
             }
             "bank-says" => Verb::RecordPayout(RecordPayout {
                 settlement: self.settlement(words.name(0)?),
                 paid: words.name(1)? == "paid",
-                by,
             }),
             "check-day" | "positions" | "certify" | "repair" => self.close_verb(words)?,
             _ => return self.file_verb(words),

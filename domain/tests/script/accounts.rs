@@ -55,8 +55,8 @@ impl Stage {
             return Ok(Verb::CheckPassword(command::CheckPassword { msisdn, verdict: self.verdict(words, msisdn) }));
         }
         if words.verb == "checked" {
-            let (msisdn, checked_by) = (self.msisdn(words.need("msisdn")?)?, "counter-7".to_owned());
-            return Ok(Verb::RecordTier(command::RecordTier { msisdn, tier: tier(words), checked_by }));
+            let msisdn = self.msisdn(words.need("msisdn")?)?;
+            return Ok(Verb::RecordTier(command::RecordTier { msisdn, tier: tier(words) }));
         }
         let account = self.account(words.name(0)?)?;
         let owner = self.state.account(account).map(|account| account.msisdn);
@@ -84,7 +84,7 @@ impl Stage {
                 Verb::FreezeAccount(command::FreezeAccount { account, verdict, until })
             }
             "unfreeze" => Verb::UnfreezeAccount(command::UnfreezeAccount { account, verdict }),
-            _ => Verb::TopUpCash(command::TopUpCash { account, amount: words.money("amount")?, agent: "agent".into() }),
+            _ => Verb::TopUpCash(command::TopUpCash { account, amount: words.money("amount")? }),
         })
     }
 

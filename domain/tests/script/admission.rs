@@ -31,7 +31,6 @@ fn document(kind: &str, until: &str) -> Result<Document, String> {
 
 impl Stage {
     pub(super) fn admission_verb(&self, words: &Words<'_>) -> Result<Verb, String> {
-        let by = || Ok::<_, String>(words.need("by")?.to_owned());
         Ok(match words.verb {
             "apply" => {
                 let kinds =
@@ -51,7 +50,6 @@ impl Stage {
                             vec![7; 60]
                         }),
                     },
-                    by: by()?,
                 }))
             }
             "decide" => Verb::DecideAdmission(command::DecideAdmission {
@@ -60,13 +58,10 @@ impl Stage {
                     Some(reason) => Verdict::Reject(reason.into()),
                     None => Verdict::Admit(grade(words.need("grade")?)?),
                 },
-                by: by()?,
             }),
             "renew" => Verb::RenewDocument(command::RenewDocument {
                 application: self.application(words.name(0)?),
                 document: Box::new(document(words.need("document")?, words.need("until")?)?),
-                by: by()?,
-                checked_by: words.need("checked")?.into(),
             }),
             _ => Verb::SetAdmissionPolicy(Box::new(AdmissionPolicy {
                 version: words.need("version")?.parse().map_err(|_| "a version is a number")?,

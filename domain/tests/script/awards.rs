@@ -30,13 +30,11 @@ impl Stage {
         let name = words.names.first().copied().unwrap_or_default();
         let unknown_sp = SpId::issue(LogTime(START.0 - 1), self.state.province(), 1);
         let sp = |name: &str| self.sps.get(name).copied().unwrap_or(unknown_sp);
-        let by = words.get("by").unwrap_or("anna").to_owned();
         Ok(match words.verb {
             "fund-pool" => Verb::FundPool(command::FundPool {
                 sp: sp(name),
                 amount: words.money("amount")?,
                 out: words.get("out").is_some(),
-                by,
             }),
             "award" => {
                 let (sp, reference) = (sp(words.need("sp")?), words.get("reference").unwrap_or(name).to_owned());
@@ -48,13 +46,11 @@ impl Stage {
                     msisdn: self.msisdn(words.need("winner")?)?,
                     prize: words.money("prize")?,
                     wanted: kind(words.get("wanted").unwrap_or("virtual"))?,
-                    by,
                 })
             }
             "approve" | "reject" => Verb::DecideAward(command::DecideAward {
                 award: self.award_named(name),
                 approved: words.verb == "approve",
-                by,
             }),
             "credit-award" => {
                 let from = province(words.get("from").unwrap_or("51"))?;

@@ -21,7 +21,6 @@ use super::{START, Stage};
 impl Stage {
     pub(super) fn catalogue_verb(&self, words: &Words<'_>) -> Result<Verb, String> {
         let name = words.name(0)?;
-        let by = || Ok::<_, String>(words.need("by")?.to_owned());
         Ok(match words.verb {
             "admit" => {
                 Verb::AdmitSp(command::AdmitSp { name: name.into(), notice_url: "http://sp.example/notice".into() })
@@ -31,17 +30,14 @@ impl Stage {
             "upload" => Verb::UploadProduct(command::UploadProduct {
                 target: words.get("change").map(|name| self.product(name)).into(),
                 terms: self.terms(words)?,
-                by: by()?,
             }),
             "list" => Verb::UploadProduct(command::UploadProduct {
                 target: command::UploadTarget::Referenced(name.parse().map_err(|error| format!("{name}: {error}"))?),
                 terms: self.terms(words)?,
-                by: by()?,
             }),
             "review" => Verb::ReviewProduct(command::ReviewProduct {
                 product: self.product(name),
                 rejected: words.get("reject").map(str::to_owned),
-                by: by()?,
             }),
             "publish" => Verb::PublishProduct(command::PublishProduct { product: self.product(name) }),
             "delete" => Verb::DeleteProduct(command::DeleteProduct { product: self.product(name) }),

@@ -18,7 +18,7 @@ impl Stage {
         let id = words.need("id")?.parse().map_err(|error| format!("{error}"))?;
         let product = self.product(words.name(0)?);
         if words.verb == "cancel-draw" {
-            return Ok(Verb::CancelDraw(command::CancelDraw { product, draw: id, by: "lucy".into() }));
+            return Ok(Verb::CancelDraw(command::CancelDraw { product, draw: id }));
         }
         let closes_at = self.at.plus_ms(duration_ms(words.need("closes")?)?);
         Ok(Verb::SetDraw(command::SetDraw { product, draw: Draw { id, closes_at } }))

@@ -114,7 +114,6 @@ impl Stage {
             lines: file.lines.len() as u64,
             sum: Money::ZERO,
             balances: file.balances,
-            by: String::new(),
         };
         let take = TakeFile { counterparty: self.counterparty(&file.counterparty)?, day: file.day, file: taken };
         self.files.papers.insert(sha256, file);

@@ -242,7 +242,8 @@ impl Stage {
     }
 
     fn ask(&mut self, words: &Words<'_>, expected: &str) -> Result<(), String> {
-        let verb = staff::in_name(words, self.verb(words)?)?;
+        let verb = self.verb(words)?;
+        let origin = staff::origin(words, &verb)?.map_or_else(|| accounting::origin(words), Ok)?;
         let mut content = String::new();
         write!(content, "{} {:?}", words.verb, words.names).expect("strings take text");
         for (key, value) in &words.values {
@@ -254,7 +255,7 @@ impl Stage {
             text.bytes().fold(0xcbf2_9ce4_8422_2325_u64, |h, b| (h ^ u64::from(b)).wrapping_mul(0x0100_0000_01b3))
         };
         let request = words.get("key").map(|key| Request { key: u128::from(hash(key)), content: hash(&content) });
-        let mut applied = self.apply(Command { request, origin: accounting::origin(words)?, verb });
+        let mut applied = self.apply(Command { request, origin, verb });
         self.hear(&applied.journal)?;
         let reply = applied.replies.remove(0);
         if let Outcome::Refused(refusal) | Outcome::OrderDeclined(_, refusal) = reply.outcome {

@@ -125,12 +125,10 @@ impl Stage {
             "office-freeze" => Verb::FreezeByOffice(command::FreezeByOffice {
                 account: self.account(words.name(0)?)?,
                 until: words.get("for").map(duration_ms).transpose()?.map(|ms| self.at.plus_ms(ms)),
-                by: "customer service".into(),
             }),
-            "office-unfreeze" => Verb::UnfreezeByOffice(command::UnfreezeByOffice {
-                account: self.account(words.name(0)?)?,
-                by: "customer service".into(),
-            }),
+            "office-unfreeze" => {
+                Verb::UnfreezeByOffice(command::UnfreezeByOffice { account: self.account(words.name(0)?)? })
+            }
             "record-hold" => Verb::RecordHold(command::RecordHold { order: self.order(words.name(0)?) }),
             "record-capture" => Verb::RecordCapture(command::RecordCapture { order: self.order(words.name(0)?) }),
             _ => Verb::CapturePayment(command::CapturePayment {

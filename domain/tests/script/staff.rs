@@ -1,4 +1,5 @@
 //! Script steps for staff users. `staff=mei` or `token=counter` sets the caller of any step; `act=` names its approval request.
+//! `by=lucy` names a caller without checking permissions.
 //!
 //! ```text
 //! person mei roles=service_1,reviewer [phone=alice]     roles mei roles=finance     suspend-person mei
@@ -8,6 +9,7 @@
 //! witness 51 lines=abc     witness-anew 51
 //! ```
 
+use mpss_domain::Origin;
 use mpss_domain::audit::tree::{Tree, leaf};
 use mpss_domain::command::*;
 use mpss_domain::staff::people::PersonChange;
@@ -21,22 +23,21 @@ fn named(text: &str) -> Result<Name, String> {
     text.parse().map_err(|error| format!("{text}: {error}"))
 }
 
-fn actor(text: &str) -> Result<Actor, String> {
-    named(text).map(Actor::Person)
-}
-
 fn number(words: &Words<'_>, key: &str) -> Result<u64, String> {
     words.need(key)?.parse().map_err(|_| format!("{key}= is a number"))
 }
 
-/// Wraps the command in a staff request if the step names a caller.
-pub(super) fn in_name(words: &Words<'_>, verb: Verb) -> Result<Verb, String> {
-    let by = match (words.get("staff"), words.get("token")) {
-        (Some(person), _) => actor(person)?,
-        (_, Some(token)) if words.verb == "top-up" => Actor::Token(named(token)?),
-        _ => return Ok(verb),
+/// Returns the origin of a step that names its caller.
+pub(super) fn origin(words: &Words<'_>, verb: &Verb) -> Result<Option<Origin>, String> {
+    let staff = |actor| Some(Origin::Staff { actor: Box::new(actor), reason: String::new() });
+    let name = match (verb, words.get("staff"), words.get("token")) {
+        (Verb::DecideAct(_), ..) => return Ok(staff(Actor::Person(named(words.need("by")?)?))),
+        (_, Some(user), _) => return Ok(staff(Actor::Person(named(user)?))),
+        (Verb::TopUpCash(_), _, Some(token)) => return Ok(staff(Actor::Token(named(token)?))),
+        (Verb::TopUpCash(_), ..) => Some("agent"),
+        _ => words.get("by"),
     };
-    Ok(Verb::AskAct(Box::new(AskAct { by, reason: String::new(), verb })))
+    name.map(|name| named(name).map(|name| Origin::Named(Box::new(name)))).transpose()
 }
 
 impl Stage {
@@ -75,7 +76,6 @@ impl Stage {
         Ok(match words.verb {
             "second" => Verb::DecideAct(Box::new(DecideAct {
                 act: self.acts[words.name(0)?],
-                by: actor(words.need("by")?)?,
                 approved: !words.names.contains(&"no"),
                 reason: String::new(),
             })),

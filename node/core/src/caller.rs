@@ -5,8 +5,7 @@ use std::fmt;
 
 use mpss_domain::accounting::noted::Note;
 use mpss_domain::audit::signatures::DebitEvidence;
-use mpss_domain::command::AskAct;
-use mpss_domain::staff::Rights;
+use mpss_domain::staff::{Name, Rights};
 use mpss_domain::{Command, Msisdn, Origin, ProvinceId, Request as RequestId, SpId, Verb};
 
 /// Identity of a caller.
@@ -36,6 +35,8 @@ pub enum Who {
     Staff(Box<Rights>, String),
     /// A node of this province, by its number.
     Replica(u64),
+    /// The accounting inbox directory of this node.
+    Inbox,
 }
 
 /// Evidence for the identity of a caller.
@@ -86,6 +87,18 @@ impl Caller {
         if let Who::Staff(rights, _) = &self.who { Some(rights) } else { None }
     }
 
+    /// Returns the name under which the state machine records this caller, if it records one.
+    #[must_use]
+    pub fn name(&self) -> Option<Name> {
+        match &self.who {
+            Who::Staff(rights, _) => Some(rights.name),
+            Who::Sp(sp) => format!("sp:{sp}").parse().ok(),
+            Who::Bank => "bank".parse().ok(),
+            Who::Inbox => "inbox".parse().ok(),
+            _ => None,
+        }
+    }
+
     /// The province of its certificate.
     #[must_use]
     pub fn province(&self) -> Option<ProvinceId> {
@@ -126,30 +139,29 @@ impl CallerRequest {
         Self { caller, id: None }
     }
 
-    /// The command for `verb`. Everything that staff ask for, and the cash of agents, becomes an act: the state machine
-    /// checks the right, waits for the second person and writes the audit line.
+    /// Wraps `verb` in an envelope with the caller's idempotency key and authenticated origin.
     #[must_use]
     pub fn command(&self, verb: Verb) -> Command {
         let evidence = if let Who::Signer(_, evidence) = &self.caller.who { Some(evidence.clone()) } else { None };
-        if evidence.is_some() || self.caller.note.is_some() {
-            return Command {
-                request: self.id,
-                origin: Origin::Province { note: self.caller.note.clone(), evidence },
-                verb,
-            };
-        }
-        let Who::Staff(rights, reason) = &self.caller.who else { return Command::new(self.id, verb) };
-        let (is_act, request) = match rights.channel {
-            Some(_) => (matches!(verb, Verb::TopUpCash(_)), self.id),
-            None => {
-                // Request ids of their own, so that nobody is given somebody else's first answer.
-                let name = mpss_secrets::staff_keys::digest(&rights.to_string());
-                let space = u128::from_be_bytes(std::array::from_fn(|place| name[place]));
-                (!matches!(verb, Verb::DecideAct(_)), self.id.map(|id| RequestId { key: id.key ^ space, ..id }))
+        let mut request = self.id;
+        let origin = match &self.caller.who {
+            _ if evidence.is_some() || self.caller.note.is_some() => {
+                Origin::Province { note: self.caller.note.clone(), evidence }
             }
+            // A channel acts for subscribers, except when it takes cash.
+            Who::Staff(rights, _) if rights.channel.is_some() && !matches!(verb, Verb::TopUpCash(_)) => Origin::Local,
+            Who::Staff(rights, reason) => {
+                if rights.channel.is_none() {
+                    // Each user and token has its own key space, so that none receives another's stored response.
+                    let name = mpss_secrets::staff_keys::digest(&rights.to_string());
+                    let space = u128::from_be_bytes(std::array::from_fn(|index| name[index]));
+                    request = request.map(|id| RequestId { key: id.key ^ space, ..id });
+                }
+                Origin::Staff { actor: Box::new(rights.actor), reason: reason.clone() }
+            }
+            _ => self.caller.name().map_or(Origin::Local, |name| Origin::Named(Box::new(name))),
         };
-        let as_act = |verb| Verb::AskAct(Box::new(AskAct { by: rights.actor, reason: reason.clone(), verb }));
-        Command::new(request, if is_act { as_act(verb) } else { verb })
+        Command { request, origin, verb }
     }
 }
 
@@ -168,6 +180,7 @@ impl fmt::Display for Caller {
             Who::Province(Some(province)) | Who::Signer(province, _) => write!(f, "province {province}"),
             Who::Province(None) => f.write_str("another province"),
             Who::Staff(rights, _) => write!(f, "{rights}"),
+            Who::Inbox => f.write_str("the inbox"),
             Who::Replica(number) => write!(f, "node {number}"),
         }?;
         f.write_str(match self.proof {

@@ -111,11 +111,10 @@ impl Site {
         };
         match self
             .trial
-            .propose(Verb::UploadProduct(command::UploadProduct {
-                target: command::UploadTarget::New,
-                terms,
-                by: by.to_owned(),
-            }))
+            .propose(mpss_domain::Command::named(
+                by.parse().unwrap(),
+                Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms }),
+            ))
             .await
             .outcome
         {

@@ -218,8 +218,8 @@ impl Trial {
         assert_eq!(self.propose(Verb::SetPolicy(Box::new(policy))).await.outcome, Outcome::Done);
     }
 
-    pub async fn propose(&self, verb: Verb) -> Reply {
-        self.context.replica.propose(Command::internal(verb)).await.unwrap()
+    pub async fn propose(&self, command: impl Into<Command>) -> Reply {
+        self.context.replica.propose(command.into()).await.unwrap()
     }
 
     /// A request of somebody, never made before.
@@ -236,7 +236,9 @@ impl Trial {
         let Outcome::Account(view) = reply.outcome else { panic!("{reply:?}") };
         let id = view.account.id;
         if money.is_positive() {
-            self.home.top_up_cash(self.request(), id, money, "agent".into()).await.unwrap();
+            let top_up = Verb::TopUpCash(command::TopUpCash { account: id, amount: money });
+            let reply = self.propose(Command::named("agent".parse().unwrap(), top_up)).await;
+            assert!(matches!(reply.outcome, Outcome::ToppedUp { .. }), "{reply:?}");
         }
         id
     }
@@ -267,14 +269,9 @@ impl Trial {
         let Outcome::Sp(sp) = self.propose(admit).await.outcome else { panic!("no SP") };
         let terms =
             Terms { sp, title: "a thing".into(), application, scope, price: Money::yuan(1), delivery_deadline_ms };
-        let upload = Verb::UploadProduct(command::UploadProduct {
-            target: command::UploadTarget::New,
-            terms,
-            by: "uploader".into(),
-        });
+        let upload = Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms });
         let Outcome::Product(product) = self.propose(upload).await.outcome else { panic!("no product") };
-        self.propose(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "reviewer".into() }))
-            .await;
+        self.propose(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None })).await;
         self.propose(Verb::PublishProduct(command::PublishProduct { product })).await;
         product
     }

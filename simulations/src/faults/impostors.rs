@@ -76,8 +76,7 @@ impl Injector {
         let (span, stolen) = (self.begin_span(strike, &machine, ""), self.country.number_of(&machine));
         for payee in self.movers.iter() {
             let Ok(account) = payee.account.parse() else { continue };
-            let cash =
-                Command::internal(Verb::TopUpCash(TopUpCash { account, amount: FORGED, agent: IMPOSTOR.to_owned() }));
+            let cash = Command::internal(Verb::TopUpCash(TopUpCash { account, amount: FORGED }));
             let victims = self.country.names_of(payee.home);
             // A machine that has not joined its group yet has no membership to check against.
             let is_member = |name: &&String| {

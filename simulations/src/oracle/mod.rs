@@ -387,14 +387,13 @@ impl ApplyObserver for MachineWitness {
     }
 }
 
-/// The command that a staff request or an approval runs; any other command itself. A request that waits for approval has the
+/// The command that an approval runs; any other command itself. A request that waits for approval has the
 /// outcome `ActWaits`, and an approval that has run its command has `Done`.
 fn executed<'a>(verb: &'a mpss_domain::Verb, state: &State) -> std::borrow::Cow<'a, mpss_domain::Verb> {
     use std::borrow::Cow;
 
     use mpss_domain::Verb;
     match verb {
-        Verb::AskAct(request) => Cow::Borrowed(&request.verb),
         Verb::DecideAct(decision) if decision.approved => {
             state.asked_act(decision.act).map_or(Cow::Borrowed(verb), |row| Cow::Owned(row.verb()))
         }

@@ -30,8 +30,7 @@ impl OneAnswer {
     ) -> Option<String> {
         let request = command.request?;
         // What names an order is kept as long as the order, everything else for the window.
-        let verb = if let Verb::AskAct(request) = &command.verb { &request.verb } else { &command.verb };
-        let of_order = matches!(verb, Verb::ReverseOrder(_) | Verb::RefundOrder(_) | Verb::RevealCards(_));
+        let of_order = matches!(command.verb, Verb::ReverseOrder(_) | Verb::RefundOrder(_) | Verb::RevealCards(_));
         let first = self.known.get(&(province, request.key));
         let first = first.filter(|first| of_order || at.ms_since(first.at) <= window_ms);
         let Some(first) = first else {

@@ -27,7 +27,8 @@ impl Reference {
     }
 
     /// The SP, its suspension, the place for the scope, the price, the product that is changed.
-    pub(super) fn upload(&mut self, changed: Option<ProductId>, terms: &Terms, by: &str) -> Result<Outcome, Refusal> {
+    pub(super) fn upload(&mut self, changed: Option<ProductId>, terms: &Terms) -> Result<Outcome, Refusal> {
+        let by = &*self.actor_name();
         let sp = self.sps.get(&terms.sp).ok_or(Refusal::SpNotFound)?;
         if sp.suspended {
             return Err(Refusal::SpSuspended);
@@ -70,7 +71,7 @@ impl Reference {
                 let not_approved = matches!(known.status, ProductStatus::InReview | ProductStatus::Rejected { .. });
                 if not_approved {
                     let mut all: Vec<&str> = known.uploaded_by.split('、').collect();
-                    if !all.iter().any(|name| name.eq_ignore_ascii_case(by)) {
+                    if !all.contains(&by) {
                         all.push(by);
                     }
                     Product { uploaded_by: all.join("、"), ..product }
@@ -85,19 +86,16 @@ impl Reference {
     }
 
     /// The product, its status, the reviewer.
-    pub(super) fn review(&mut self, id: ProductId, rejected: Option<&String>, by: &str) -> Result<Outcome, Refusal> {
-        let is_by = |name: &str| name.eq_ignore_ascii_case(by);
-        let all = |names: &str| names.split('、').any(is_by);
-        let own = self.goods.get(&id).is_some_and(|product| is_by(&product.uploaded_by) || all(&product.uploaded_by));
+    pub(super) fn review(&mut self, id: ProductId, rejected: Option<&String>) -> Result<Outcome, Refusal> {
+        let by = &*self.actor_name();
+        let is_uploader = |product: &Product| product.uploaded_by.split('、').any(|name| name == by);
+        let own = self.actor.is_some() && self.goods.get(&id).is_some_and(is_uploader);
         let product = self.listed_goods(id)?;
         if product.status != ProductStatus::InReview {
             return Err(Refusal::WrongProductStatus);
         }
         if own {
-            return Err(Refusal::ReviewedByUploader);
-        }
-        if by.is_empty() && product.uploaded_by != "uploader" {
-            return Err(Refusal::ReviewerUnnamed);
+            return Err(Refusal::DecidedByMaker);
         }
         product.status = match rejected {
             None => ProductStatus::Approved,
@@ -150,7 +148,7 @@ impl Reference {
         if let Some((id, terms)) = self.listed.get(&key) {
             return if *terms == ask.terms { Ok(Outcome::Product(*id)) } else { Err(Refusal::GoodsReferenceUsed) };
         }
-        let outcome = self.upload(None, &ask.terms, &ask.by)?;
+        let outcome = self.upload(None, &ask.terms)?;
         if let Outcome::Product(id) = outcome {
             self.listed.insert(key, (id, ask.terms.clone()));
         }

@@ -122,6 +122,8 @@ pub struct Reference {
     incoming: BTreeMap<TransferId, IncomingTransfer>,
     vault: Vault,
     approvals: BTreeMap<mpss_domain::ActId, staff::ApprovalRequest>,
+    /// The authenticated actor of the current command; `None` for the node itself.
+    actor: Option<mpss_domain::staff::Name>,
     outbox: Outbox,
     answers: Answers,
     /// All books but the single wallets, which stand here as one line.
@@ -167,6 +169,7 @@ impl Reference {
             incoming: BTreeMap::new(),
             vault: Vault::default(),
             approvals: BTreeMap::new(),
+            actor: None,
             outbox: Outbox::default(),
             answers: Answers::default(),
             books: BTreeMap::new(),
@@ -211,7 +214,7 @@ impl Reference {
 
         for (place, (command, found)) in batch.commands.iter().zip(replies).enumerate() {
             self.command = place;
-            self.settle_what_was_forgotten(staff::requested(&command.verb), found, journal);
+            self.settle_what_was_forgotten(&command.verb, found, journal);
             let expected = self.answer(command, found);
             if expected != *found {
                 differences.push(format!(
@@ -236,10 +239,10 @@ impl Reference {
             return found.clone();
         }
         let Some(request) = command.request else {
-            return now(self.outcome(&command.verb), self.index);
+            return now(self.outcome(command), self.index);
         };
         // What is keyed on an order is known as long as the order is kept.
-        let order = match *staff::requested(&command.verb) {
+        let order = match command.verb {
             Verb::ReverseOrder(command::ReverseOrder { order, .. })
             | Verb::RefundOrder(command::RefundOrder { order, .. })
             | Verb::RevealCards(command::RevealCards { order, .. }) => Some(order),
@@ -251,7 +254,7 @@ impl Reference {
             Known::OtherContent => return now(Outcome::Refused(Refusal::DuplicateRequest), self.index),
             Known::Nothing => {}
         }
-        let outcome = self.outcome(&command.verb);
+        let outcome = self.outcome(command);
         if !matches!(outcome, Outcome::Refused(refusal) if tells_of_a_race(refusal)) {
             let kept = order.filter(|order| self.orders.contains_key(order));
             self.answers.remember(request, kept, self.now, self.index, &outcome);
@@ -259,18 +262,17 @@ impl Reference {
         now(outcome, self.index)
     }
 
-    fn outcome(&mut self, verb: &Verb) -> Outcome {
+    fn outcome(&mut self, command: &Command) -> Outcome {
         // What came with newer rules is refused under older ones.
-        if verb.since() > self.version {
+        if command.verb.since() > self.version {
             return Outcome::Refused(Refusal::NotYet);
         }
-        self.decide(verb).unwrap_or_else(Outcome::Refused)
+        self.execute(command).unwrap_or_else(Outcome::Refused)
     }
 
     fn decide(&mut self, verb: &Verb) -> Result<Outcome, Refusal> {
         match verb {
-            Verb::AskAct(request) => self.request(request),
-            Verb::DecideAct(decision) => self.decide_request(decision),
+            Verb::DecideAct(_) => Err(Refusal::NotPermitted),
             Verb::PermitGroupChange(_) => Ok(Outcome::Done),
             Verb::CheckPassword(request) => self.sign_in(request.msisdn, request.verdict),
             Verb::OpenAccount(_) => self.open_account(verb),
@@ -290,17 +292,19 @@ impl Reference {
             Verb::UnfreezeAccount(command::UnfreezeAccount { account, verdict }) => {
                 self.unfreeze_account(*account, *verdict)
             }
-            Verb::TopUpCash(command::TopUpCash { account, amount, agent }) => self.top_up(*account, *amount, agent),
+            Verb::TopUpCash(command::TopUpCash { account, amount }) => {
+                self.top_up(*account, *amount, &self.actor_name())
+            }
 
             Verb::AdmitSp(command::AdmitSp { name, notice_url }) => Ok(self.admit_sp(name, notice_url)),
             Verb::SetSpSuspended(command::SetSpSuspended { sp, suspended }) => self.set_sp_suspended(*sp, *suspended),
             Verb::UploadProduct(upload) => match upload.target {
-                command::UploadTarget::New => self.upload(None, &upload.terms, &upload.by),
-                command::UploadTarget::Existing(product) => self.upload(Some(product), &upload.terms, &upload.by),
+                command::UploadTarget::New => self.upload(None, &upload.terms),
+                command::UploadTarget::Existing(product) => self.upload(Some(product), &upload.terms),
                 command::UploadTarget::Referenced(reference) => self.upload_listed(reference, upload),
             },
-            Verb::ReviewProduct(command::ReviewProduct { product, rejected, by }) => {
-                self.review(*product, rejected.as_ref(), by)
+            Verb::ReviewProduct(command::ReviewProduct { product, rejected }) => {
+                self.review(*product, rejected.as_ref())
             }
             Verb::PublishProduct(command::PublishProduct { product }) => self.publish(*product),
             Verb::WithdrawProduct(command::WithdrawProduct { product }) => self.withdraw(*product),

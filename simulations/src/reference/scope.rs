@@ -21,7 +21,6 @@ impl Reference {
                 PaymentKind::Plain | PaymentKind::Bill { .. } => true,
                 PaymentKind::Hold | PaymentKind::Code(_) | PaymentKind::Confirmed { .. } => false,
             },
-            Verb::AskAct(request) => Self::knows(&request.verb),
             Verb::ChangeAccount(_)
             | Verb::CheckPassword(_)
             | Verb::DecideAct(_)
@@ -129,7 +128,7 @@ impl Reference {
             | Verb::SetAgreement(_)
             | Verb::SetLayout(_)
             | Verb::SetFeePlan(_)
-            | Verb::CloseCdrFile
+            | Verb::CloseCdrFile(_)
             | Verb::RecordCdrReceipt(_)
             | Verb::TakeFile(_)
             | Verb::RecordMatch(_)

@@ -2,9 +2,9 @@
 //!
 //! The model assumes that callers have the permission, and does not check users, tokens or audit records.
 
-use mpss_domain::command::{AskAct, DecideAct};
+use mpss_domain::command::DecideAct;
 use mpss_domain::staff::{Actor, Name};
-use mpss_domain::{ActId, LogTime, Outcome, Refusal, SmsText, Verb};
+use mpss_domain::{ActId, Command, LogTime, Origin, Outcome, Refusal, SmsText, Verb};
 
 use super::Reference;
 
@@ -25,11 +25,6 @@ pub(super) const fn is_unmodelled(verb: &Verb) -> bool {
     matches!(verb, Verb::ChangePerson(_) | Verb::RecoverPerson(_) | Verb::MakeToken(_) | Verb::NoteActs(_))
 }
 
-/// The command inside a staff request; any other command itself.
-pub(super) fn requested(verb: &Verb) -> &Verb {
-    if let Verb::AskAct(request) = verb { &request.verb } else { verb }
-}
-
 fn needs_approval(verb: &Verb) -> bool {
     match verb {
         Verb::SetSpSuspended(request) => !request.suspended,
@@ -47,22 +42,35 @@ const fn name_of(actor: Actor) -> Name {
 }
 
 impl Reference {
-    /// Runs the command at once, or keeps it for approval if it would succeed now.
-    pub(super) fn request(&mut self, request: &AskAct<Verb>) -> Result<Outcome, Refusal> {
-        if !needs_approval(&request.verb) {
-            return self.decide(&request.verb);
+    /// Runs a command on behalf of its origin. A staff command that needs approval is stored if it would succeed now.
+    pub(super) fn execute(&mut self, Command { origin, verb, .. }: &Command) -> Result<Outcome, Refusal> {
+        self.actor = match origin {
+            Origin::Staff { actor, .. } => Some(name_of(**actor)),
+            Origin::Named(name) => Some(**name),
+            Origin::Local | Origin::Province { .. } => None,
+        };
+        let (Origin::Staff { .. }, Some(maker)) = (origin, self.actor) else { return self.decide(verb) };
+        if let Verb::DecideAct(decision) = verb {
+            return self.decide_request(maker, decision);
         }
-        self.clone().decide(&request.verb)?;
+        if !needs_approval(verb) {
+            return self.decide(verb);
+        }
+        self.clone().decide(verb)?;
         let id: ActId = self.identities.next(self.now, self.province);
-        let (maker, expires_at) = (name_of(request.by), LogTime(self.now.0 + APPROVAL_TTL_MS));
-        self.approvals.insert(id, ApprovalRequest { maker, verb: request.verb.clone(), expires_at, is_decided: false });
+        let expires_at = LogTime(self.now.0 + APPROVAL_TTL_MS);
+        self.approvals.insert(id, ApprovalRequest { maker, verb: verb.clone(), expires_at, is_decided: false });
         Ok(Outcome::ActWaits(id))
     }
 
+    /// Returns the name under which records show the actor of the current command.
+    pub(super) fn actor_name(&self) -> String {
+        self.actor.map_or_else(|| "node".to_owned(), |name| name.to_string())
+    }
+
     /// An approval runs the command. If that is refused, the request goes on waiting.
-    pub(super) fn decide_request(&mut self, decision: &DecideAct) -> Result<Outcome, Refusal> {
+    fn decide_request(&mut self, checker: Name, decision: &DecideAct) -> Result<Outcome, Refusal> {
         let request = self.approvals.get(&decision.act).ok_or(Refusal::ActNotFound)?.clone();
-        let checker = name_of(decision.by);
         if decision.approved && checker == request.maker {
             return Err(Refusal::DecidedByMaker);
         }
@@ -73,6 +81,7 @@ impl Reference {
             return Err(Refusal::ActLapsed);
         }
         if decision.approved {
+            self.actor = Some(request.maker);
             self.decide(&request.verb)?;
             let returned = match &request.verb {
                 Verb::ReverseOrder(reversal) => Some(reversal.order),

@@ -66,7 +66,7 @@ const MUST_BE_SEEN: &[&str] = &[
     "product_not_found",
     "product_not_published",
     "not_visible",
-    "reviewed_by_uploader",
+    "decided_by_maker",
     "wrong_product_status",
     "wrong_place_for_scope",
     "wrong_sp_status",

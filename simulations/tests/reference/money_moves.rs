@@ -106,7 +106,7 @@ impl Walk {
             1 => Money::yuan(9_999),
             _ => Money::fen(i64::try_from(draw.below(60_000) + 1).expect("small")),
         };
-        province.ask(draw, Verb::TopUpCash(command::TopUpCash { account, amount, agent: "agent".into() }));
+        province.ask(draw, Verb::TopUpCash(command::TopUpCash { account, amount }));
     }
 
     /// A purchase here, by somebody at home here or elsewhere.

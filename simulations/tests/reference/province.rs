@@ -89,9 +89,10 @@ impl Province {
     }
 
     /// One command, with a request id or without.
-    pub(crate) fn ask(&mut self, draw: &mut Draw, verb: Verb) -> Outcome {
-        let request = (!draw.one_in(3)).then(|| self.new_request(draw, &verb));
-        self.entry(vec![Command::new(request, verb)]).remove(0).outcome
+    pub(crate) fn ask(&mut self, draw: &mut Draw, command: impl Into<Command>) -> Outcome {
+        let command: Command = command.into();
+        let request = (!draw.one_in(3)).then(|| self.new_request(draw, &command.verb));
+        self.entry(vec![Command { request, ..command }]).remove(0).outcome
     }
 
     /// One command that is idempotent by what it names.

@@ -39,15 +39,10 @@ impl Walk {
                 let Outcome::Product(product) = province.ask_internally(Verb::UploadProduct(command::UploadProduct {
                     target: command::UploadTarget::New,
                     terms,
-                    by: "u".into(),
                 })) else {
                     unreachable!("the terms are right")
                 };
-                province.ask_internally(Verb::ReviewProduct(command::ReviewProduct {
-                    product,
-                    rejected: None,
-                    by: "r".into(),
-                }));
+                province.ask_internally(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None }));
                 province.ask_internally(Verb::PublishProduct(command::PublishProduct { product }));
             }
         }
@@ -68,7 +63,7 @@ impl Walk {
             });
             if let Outcome::Account(view) = province.ask_internally(opening) {
                 let (account, amount) = (view.account.id, Money::yuan(400));
-                province.ask_internally(Verb::TopUpCash(command::TopUpCash { account, amount, agent: "agent".into() }));
+                province.ask_internally(Verb::TopUpCash(command::TopUpCash { account, amount }));
             }
         }
     }
@@ -80,7 +75,7 @@ impl Walk {
         let sp = if draw.one_in(10) { nobody } else { draw.recent(&province.sps).unwrap_or(nobody) };
         let unknown = ProductId::issue(province.at, province.id, 9_999);
         let product = if draw.one_in(12) { unknown } else { draw.recent(&province.products).unwrap_or(unknown) };
-        let by = draw.of(&["u", "r"]).to_owned();
+        let by = draw.of(&["u", "r"]).parse().expect("a name");
         // What is next for it, mostly, so that something stays on sale.
         let status = province.state.product(product).map(|product| product.status.clone());
         let suspended = province.state.sp(sp).is_some_and(|sp| sp.suspended);
@@ -97,7 +92,6 @@ impl Walk {
                 Verb::UploadProduct(command::UploadProduct {
                     target: changed.into(),
                     terms: terms(draw, sp, scope, price),
-                    by,
                 })
             }
             4 => {
@@ -106,16 +100,15 @@ impl Walk {
                 Verb::UploadProduct(command::UploadProduct {
                     target: command::UploadTarget::Existing(product),
                     terms: terms(draw, sp, scope, price),
-                    by,
                 })
             }
             5 => Verb::WithdrawProduct(command::WithdrawProduct { product }),
             6 => Verb::PublishProduct(command::PublishProduct { product }),
-            7 => Verb::ReviewProduct(command::ReviewProduct { product, rejected: Some("no".into()), by }),
+            7 => Verb::ReviewProduct(command::ReviewProduct { product, rejected: Some("no".into()) }),
             _ => match status {
                 Some(ProductStatus::Approved) => Verb::PublishProduct(command::PublishProduct { product }),
                 Some(ProductStatus::InReview) | None => {
-                    Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by })
+                    Verb::ReviewProduct(command::ReviewProduct { product, rejected: None })
                 }
                 Some(ProductStatus::Published) if !suspended => return,
                 Some(ProductStatus::Published) => {
@@ -131,12 +124,11 @@ impl Walk {
                     Verb::UploadProduct(command::UploadProduct {
                         target: command::UploadTarget::Existing(product),
                         terms: terms(draw, sp, scope, Money::yuan(7)),
-                        by,
                     })
                 }
             },
         };
-        province.ask(draw, verb);
+        province.ask(draw, mpss_domain::Command::named(by, verb));
     }
 
     /// A number plan, a number that is carried away or back, a policy.

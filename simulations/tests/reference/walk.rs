@@ -169,7 +169,7 @@ impl Walk {
                     answers: vec![(order, draw.one_in(2)), (order, true)],
                 }),
                 1 => Verb::RefundOrder(command::RefundOrder { order, amount: small_amount(draw), note: String::new() }),
-                2 => Verb::TopUpCash(command::TopUpCash { account, amount: small_amount(draw), agent: "agent".into() }),
+                2 => Verb::TopUpCash(command::TopUpCash { account, amount: small_amount(draw) }),
                 3 => Verb::FreezeAccount(command::FreezeAccount {
                     account,
                     verdict: province.verdict(draw, Some(account)),

@@ -225,7 +225,7 @@ impl Bench {
         self.account = view.account.id;
         if self.rail == Rail::StoredValue {
             let (account, amount) = (self.account, MONEY);
-            self.apply(Verb::TopUpCash(command::TopUpCash { account, amount, agent: "agent".into() }));
+            self.apply(Verb::TopUpCash(command::TopUpCash { account, amount }));
         }
     }
 
@@ -375,11 +375,7 @@ impl Bench {
         match &self.peer {
             Peer::Nobody => {
                 let account = self.account;
-                self.apply(Verb::TopUpCash(command::TopUpCash {
-                    account,
-                    amount: Money::yuan(1_000),
-                    agent: "agent".into(),
-                }));
+                self.apply(Verb::TopUpCash(command::TopUpCash { account, amount: Money::yuan(1_000) }));
             }
             Peer::Ismp(ismp) => {
                 let mut book = ismp.book.lock();

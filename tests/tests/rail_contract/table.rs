@@ -87,9 +87,9 @@ impl Cell {
             price: Money::fen(PRICE),
             delivery_deadline_ms: self.outcome.sp().delivery_deadline_ms(),
         };
-        let upload = command::UploadProduct { target: command::UploadTarget::New, terms, by: "maker".into() };
+        let upload = command::UploadProduct { target: command::UploadTarget::New, terms };
         let Reply::Product(product) = self.apply(Verb::UploadProduct(upload)) else { panic!("not uploaded") };
-        self.apply(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "checker".into() }));
+        self.apply(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None }));
         assert_eq!(self.apply(Verb::PublishProduct(command::PublishProduct { product })), Reply::Product(product));
         product
     }

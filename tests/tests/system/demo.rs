@@ -42,7 +42,7 @@ fn told(output: &Output) -> String {
 
 /// What the day must show, each by the words that one of its lines holds.
 const STEPS: &[(&str, &[&str])] = &[
-    ("goods are reviewed by somebody else", &["reviewed_by_uploader"]),
+    ("goods are reviewed by somebody else", &["decided_by_maker"]),
     ("accounts are opened, money comes in", &["opens an account", "tops up", "+500.00"]),
     ("a local purchase", &["陈静 广东", "buys 体彩大乐透", "paid, delivered"]),
     ("the same product refused to a visitor", &["李娜 北京", "tries 体彩大乐透", "in 广东", "not_visible"]),

@@ -1,9 +1,9 @@
-//! Adjustments under maker-checker (accounting 4.3). With authentication enabled, the permission table sets `by` to the
-//! authenticated user name, so that the maker-checker rule compares real users.
+//! Adjustments under maker-checker (accounting 4.3).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use crate::accounting::balancing::{
     Adjustment, AdjustmentStatus, DECISIONS_MAX, Decision, DifferenceStatus, Verdict, Way, suspense, ways,
@@ -14,6 +14,8 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::rails::call::{Phase, Subject};
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::state::outcome::Outcome;
@@ -23,8 +25,18 @@ use crate::state::outcome::Outcome;
 pub struct Adjust {
     /// One to [`DECISIONS_MAX`] decisions, each for a distinct difference.
     pub decisions: Vec<Decision>,
-    /// The maker.
-    pub by: String,
+}
+
+impl StaffCommand for Adjust {
+    fn case(&self, state: &State) -> Case {
+        let resolutions: BTreeMap<_, _> =
+            self.decisions.iter().map(|decision| (decision.difference.to_string(), decision.way.name())).collect();
+        let customer = match &self.decisions[..] {
+            [one] => state.difference(one.difference).and_then(|row| row.msisdn),
+            _ => None,
+        };
+        Case::new(Act::ReconAdjust, "differences").customer(customer).after(resolutions)
+    }
 }
 
 /// The checker's decision on an adjustment, or on its pending reversal.
@@ -34,8 +46,12 @@ pub struct DecideAdjustment {
     pub adjustment: AdjustmentId,
     /// `false` rejects the adjustment; the maker may also reject it.
     pub approved: bool,
-    /// The checker.
-    pub by: String,
+}
+
+impl StaffCommand for DecideAdjustment {
+    fn case(&self, _: &State) -> Case {
+        Case::new(Act::ReconApprove, self.adjustment).after(json!({ "approved": self.approved }))
+    }
 }
 
 /// Command that proposes to reverse an adjustment. It always requires a checker.
@@ -45,8 +61,12 @@ pub struct ReverseAdjustment {
     pub adjustment: AdjustmentId,
     /// The reason, for the audit trail.
     pub note: String,
-    /// The maker.
-    pub by: String,
+}
+
+impl StaffCommand for ReverseAdjustment {
+    fn case(&self, _: &State) -> Case {
+        Case::new(Act::ReconAdjust, self.adjustment).after("reversed")
+    }
 }
 
 impl State {
@@ -85,7 +105,7 @@ pub(crate) fn adjust(state: &mut State, command: &Adjust) -> Result<Outcome, Ref
         return Err(Refusal::DifferenceOver);
     }
     // No refusal is possible after this point.
-    let row = new_adjustment(state, &command.decisions, &command.by);
+    let row = Adjustment { by: state.entry.actor_name(), ..new_adjustment(state, &command.decisions) };
     let needs_checker = command.decisions.iter().any(|decision| {
         let counterparty = &state.difference(decision.difference).expect("just checked").counterparty;
         let from = state.terms_on(counterparty, state.open_day()).approval_from;
@@ -112,7 +132,7 @@ pub(crate) fn decide_adjustment(state: &mut State, command: &DecideAdjustment) -
     let named = state.adjustment(command.adjustment).ok_or(Refusal::AdjustmentNotFound)?;
     let undoing =
         named.reversal.and_then(|id| state.adjustment(id)).filter(|row| row.status == AdjustmentStatus::Proposed);
-    let row = Adjustment { decided_by: command.by.clone(), ..undoing.unwrap_or(named).clone() };
+    let row = Adjustment { decided_by: state.entry.actor_name(), ..undoing.unwrap_or(named).clone() };
     let is_held = |state: &State, decision: &Decision| {
         state.difference(decision.difference).is_some_and(|difference| {
             (difference.status, difference.adjustment) == (DifferenceStatus::Proposed, Some(row.id))
@@ -128,7 +148,7 @@ pub(crate) fn decide_adjustment(state: &mut State, command: &DecideAdjustment) -
     if is_pending && command.approved && row.reverses.is_none() && !row.decisions.iter().all(is_valid) {
         return Err(Refusal::DifferenceOver);
     }
-    if command.approved && row.by.eq_ignore_ascii_case(&command.by) {
+    if command.approved && row.by == state.entry.actor_name() {
         return Err(Refusal::DecidedByMaker);
     }
     #[cfg(feature = "mutants")]
@@ -184,7 +204,8 @@ pub(crate) fn reverse_adjustment(state: &mut State, command: &ReverseAdjustment)
     let opposite =
         |(decision, item): &(Decision, Money)| (Decision { note: command.note.clone(), ..decision.clone() }, -*item);
     let decisions = posted.decisions.iter().map(opposite).collect();
-    let row = Adjustment { decisions, reverses: Some(posted.id), ..new_adjustment(state, &[], &command.by) };
+    let row =
+        Adjustment { decisions, reverses: Some(posted.id), by: state.entry.actor_name(), ..new_adjustment(state, &[]) };
     posted.reversal = Some(row.id);
     state.accounting.balancing.adjustments.insert(posted.id, posted);
     Ok(store(state, row))
@@ -223,7 +244,7 @@ pub(crate) fn by_agreement(state: &mut State, id: DifferenceId, day: BusinessDay
     };
     if let Some(way) = way.filter(|way| state.is_possible(row, *way, None)) {
         let note = format!("agreement version {}", terms.version);
-        let adjustment = new_adjustment(state, &[Decision { difference: id, way, note, sp: None }], "");
+        let adjustment = new_adjustment(state, &[Decision { difference: id, way, note, sp: None }]);
         post(state, adjustment);
     }
 }
@@ -234,12 +255,12 @@ pub(crate) fn write_off_tolerated(state: &mut State, id: DifferenceId) {
     if state.difference(id).is_some_and(|row| row.class == Class::Matched && row.item != Money::ZERO) {
         let decision =
             Decision { difference: id, way: Way::WriteOff, note: "within the tolerance".to_owned(), sp: None };
-        let adjustment = new_adjustment(state, &[decision], "");
+        let adjustment = new_adjustment(state, &[decision]);
         post(state, adjustment);
     }
 }
 
-fn new_adjustment(state: &mut State, decisions: &[Decision], by: &str) -> Adjustment {
+fn new_adjustment(state: &mut State, decisions: &[Decision]) -> Adjustment {
     let item = |decision: &Decision| state.difference(decision.difference).map_or(Money::ZERO, |row| row.item);
     Adjustment {
         decisions: decisions.iter().map(|decision| (decision.clone(), item(decision))).collect(),
@@ -247,7 +268,7 @@ fn new_adjustment(state: &mut State, decisions: &[Decision], by: &str) -> Adjust
         status: AdjustmentStatus::Proposed,
         reverses: None,
         reversal: None,
-        by: by.to_owned(),
+        by: String::new(),
         decided_by: String::new(),
         at: state.now,
     }

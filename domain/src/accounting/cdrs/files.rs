@@ -6,6 +6,8 @@ use crate::accounting::cdrs::{CdrFile, CdrFileRow, EndReason, LAYOUT, RECORD_BYT
 use crate::accounting::{AlarmCode, alarms};
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::state::outcome::Outcome;
@@ -88,11 +90,21 @@ pub(crate) fn end_file(state: &mut State, reason: EndReason) -> u64 {
     number
 }
 
+/// Command to close the open CDR file now.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct CloseCdrFile;
+
+impl StaffCommand for CloseCdrFile {
+    fn case(&self, _: &State) -> Case {
+        Case::new(Act::CdrClose, "cdr-files")
+    }
+}
+
 /// Closes the open CDR file on request.
 ///
 /// # Errors
 /// [`Refusal::CdrFileNotFound`] on the national platform, which writes no CDR files.
-pub(crate) fn close_by_hand(state: &mut State) -> Result<Outcome, Refusal> {
+pub(crate) fn close_by_hand(state: &mut State, _: &CloseCdrFile) -> Result<Outcome, Refusal> {
     if state.province.is_national() {
         return Err(Refusal::CdrFileNotFound);
     }

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use crate::accounting::balancing::{Difference, DifferenceStatus, Side, suspense};
 use crate::accounting::cdrs::Receipt;
@@ -12,6 +13,8 @@ use crate::accounting::days::DayStatus;
 use crate::accounting::reconciliation::Class;
 use crate::base::digest::ContentDigest;
 use crate::base::refusal::Refusal;
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
@@ -26,6 +29,13 @@ pub struct RecordCdrReceipt {
     pub accepted: u64,
     /// Number of each rejected record, with billing's code and message.
     pub rejected: Vec<(u64, String)>,
+}
+
+impl StaffCommand for RecordCdrReceipt {
+    fn case(&self, _: &State) -> Case {
+        Case::new(Act::CdrReceipt, format_args!("cdr-file:{}", self.file))
+            .after(json!({ "accepted": self.accepted, "rejected": self.rejected.len() }))
+    }
 }
 
 /// Records a receipt. A duplicate has no effect; a different receipt replaces the first until the day is certified.

@@ -10,6 +10,8 @@ use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::ledger::LedgerAccount;
 use crate::orders::{Order, OrderEvent};
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::journal::PostingReason;
 use crate::state::outcome::Outcome;
@@ -127,4 +129,11 @@ fn line(state: &State, order: &Order, sp: SpId, kind: LineKind, id: AnyId, amoun
     let delivered = order.timeline.iter().rev().find(|entry| entry.event == OrderEvent::Delivered);
     let sold_on = delivered.map_or(plain.day, |entry| entry.at.business_day());
     ClearingLine { detail: Detail::Order { order: order.id, product: order.product.id, sold_on }, ..plain }
+}
+
+impl StaffCommand for FeePlan {
+    fn case(&self, state: &State) -> Case {
+        let current = state.fee_plans(self.sp).last().map(|last| last.to_json());
+        Case::new(Act::AgreementMake, self.sp).before(current).after(self.to_json())
+    }
 }

@@ -106,8 +106,6 @@ pub struct TakenFile {
     pub sum: Money,
     /// Opening and closing balance of a custody statement, in fen.
     pub balances: Option<(Money, Money)>,
-    /// The uploader; may be empty.
-    pub by: String,
 }
 
 /// The count and unsigned total of a set of lines.
@@ -165,8 +163,8 @@ pub struct Run {
     pub counterparty: Counterparty,
     /// The day of the file.
     pub day: BusinessDay,
-    /// Every version of the file with the log time of its import. The last is the active one.
-    pub files: Vec<(TakenFile, LogTime)>,
+    /// Every version of the file with the log time of its import and its uploader. The last is the active one.
+    pub files: Vec<(TakenFile, LogTime, String)>,
     /// Incremented whenever the run must be rematched. Results of earlier passes are ignored.
     pub pass: u32,
     /// The newest complete result.
@@ -183,7 +181,7 @@ impl Run {
     /// Returns the active version of the file.
     #[must_use]
     pub fn file(&self) -> Option<&TakenFile> {
-        self.files.last().map(|(file, _)| file)
+        self.files.last().map(|(file, ..)| file)
     }
 
     /// Returns the result, unless it is flooded.

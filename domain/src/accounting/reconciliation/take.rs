@@ -1,6 +1,7 @@
 //! Import of a counterparty's file (accounting 3.4), and scheduling of runs for matching.
 
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::reconciliation::{Run, TakenFile};
@@ -9,6 +10,8 @@ use crate::base::ids::RunId;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
@@ -24,6 +27,14 @@ pub struct TakeFile {
     pub file: TakenFile,
 }
 
+impl StaffCommand for TakeFile {
+    fn case(&self, _: &State) -> Case {
+        let sp = if let Counterparty::Sp(sp) = self.counterparty { Some(sp) } else { None };
+        Case { sp, ..Case::new(Act::ReconUpload, &self.counterparty) }
+            .after(json!({ "day": self.day.to_string(), "sha256": hex::encode(self.file.sha256) }))
+    }
+}
+
 /// Imports a file as the next version of its run. Importing the same bytes with the same layout again has no effect.
 ///
 /// # Errors
@@ -36,7 +47,7 @@ pub(crate) fn take_file(
 ) -> Result<Outcome, Refusal> {
     state.check_counterparty(counterparty)?;
     if let Some(run) = state.run_of(counterparty, *day)
-        && let Some(index) = run.files.iter().position(|(known, _)| {
+        && let Some(index) = run.files.iter().position(|(known, ..)| {
             (known.sha256, known.layout, known.layout_version) == (file.sha256, file.layout, file.layout_version)
         })
     {
@@ -59,7 +70,7 @@ pub(crate) fn take_file(
     let id = expect_file(state, counterparty, *day);
     state.entry.digest.feed(file);
     let files = &mut state.accounting.runs.runs.get_mut(&id).expect("just made").files;
-    files.push((file.clone(), state.now));
+    files.push((file.clone(), state.now, state.entry.actor_name()));
     let version = files.len() as u32;
     match_anew(state, id);
     Ok(Outcome::FileTaken { run: id, version, repeated: false })

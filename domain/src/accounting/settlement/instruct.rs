@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::lines::{ClearingLine, LineKind, write};
@@ -16,6 +17,9 @@ use crate::base::refusal::Refusal;
 use crate::ledger::LedgerAccount;
 use crate::rails::call::{CallStep, Subject};
 use crate::rails::calls;
+use crate::sps::admission::SettlementAccount;
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::journal::PostingReason;
 use crate::state::outcome::Outcome;
@@ -27,8 +31,12 @@ pub struct InstructPayouts {
     pub settlements: Vec<SettlementId>,
     /// The file format.
     pub format: PayoutFormat,
-    /// The staff user who releases the file.
-    pub by: String,
+}
+
+impl StaffCommand for InstructPayouts {
+    fn case(&self, _: &State) -> Case {
+        Case::new(Act::PayoutRelease, "payouts").after(json!({ "settlements": self.settlements.len() }))
+    }
 }
 
 /// Creates the payouts of the settlements and their payout file.
@@ -67,8 +75,15 @@ pub(crate) fn instruct_payouts(state: &mut State, command: &InstructPayouts) -> 
     // No refusal is possible after this point.
     let id: PayoutFileId = state.ids.issue(state.now, state.province);
     let payouts = paying.into_iter().map(|(row, account)| instruct(state, row, account)).collect();
-    let file =
-        PayoutFile { id, format: command.format, payouts, from, by: command.by.clone(), at: state.now, sha256: None };
+    let file = PayoutFile {
+        id,
+        format: command.format,
+        payouts,
+        from,
+        by: state.entry.actor_name(),
+        at: state.now,
+        sha256: None,
+    };
     state.entry.digest.feed(&file);
     state.accounting.settlements.files.insert(id, file);
     Ok(Outcome::PayoutFile(id))
@@ -136,6 +151,16 @@ pub struct SetPayoutAccount {
     pub counterparty: Counterparty,
     /// The account.
     pub account: PayoutAccount,
+}
+
+impl StaffCommand for SetPayoutAccount {
+    fn case(&self, state: &State) -> Case {
+        let describe = |(holder, account): (&str, &SettlementAccount)| json!({ "bank": account.bank, "last_four": account.last_four, "name": holder });
+        let current = state.payout_account(&self.counterparty, state.payout_account_version(&self.counterparty));
+        Case::new(Act::AgreementMake, &self.counterparty)
+            .before(current.map(describe))
+            .after(describe((&self.account.holder, &self.account.account)))
+    }
 }
 
 /// Adds a new version of a counterparty's payout account.

@@ -2,6 +2,7 @@
 //! orders.
 
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use crate::accounting::counterparty::{Counterparty, PartyKey};
 use crate::accounting::fees::part_of;
@@ -14,6 +15,8 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::ledger::LedgerAccount;
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::journal::PostingReason;
 use crate::state::outcome::Outcome;
@@ -29,8 +32,12 @@ pub struct Settle {
     pub counterparty: Counterparty,
     /// The last day to settle. Its period must have ended.
     pub upto_day: BusinessDay,
-    /// The maker.
-    pub by: String,
+}
+
+impl StaffCommand for Settle {
+    fn case(&self, _: &State) -> Case {
+        Case::new(Act::SettlementMake, &self.counterparty).after(json!({ "upto_day": self.upto_day.to_string() }))
+    }
 }
 
 /// The checker's decision on a settlement.
@@ -40,8 +47,12 @@ pub struct DecideSettlement {
     pub settlement: SettlementId,
     /// `false` rejects the settlement; the maker may also reject it.
     pub approved: bool,
-    /// The checker.
-    pub by: String,
+}
+
+impl StaffCommand for DecideSettlement {
+    fn case(&self, _: &State) -> Case {
+        Case::new(Act::SettlementApprove, self.settlement).after(json!({ "approved": self.approved }))
+    }
 }
 
 impl State {
@@ -138,7 +149,7 @@ pub(crate) fn settle(state: &mut State, command: &Settle) -> Result<Outcome, Ref
         .filter(moves)
         .ok_or(Refusal::NothingToSettle)?;
     // No refusal is possible after this point.
-    let row = Settlement { id: state.ids.issue(state.now, state.province), by: command.by.clone(), ..row };
+    let row = Settlement { id: state.ids.issue(state.now, state.province), by: state.entry.actor_name(), ..row };
     let id = row.id;
     write::party_mut(state, &command.counterparty).last_settlement = Some(id);
     if row.payout + row.expected >= approval_from {
@@ -155,13 +166,13 @@ pub(crate) fn settle(state: &mut State, command: &Settle) -> Result<Outcome, Ref
 /// In this order: [`Refusal::SettlementNotFound`], [`Refusal::DecidedByMaker`], [`Refusal::SettlementOver`].
 pub(crate) fn decide_settlement(state: &mut State, command: &DecideSettlement) -> Result<Outcome, Refusal> {
     let row = state.settlement(command.settlement).ok_or(Refusal::SettlementNotFound)?;
-    if command.approved && row.by.eq_ignore_ascii_case(&command.by) {
+    if command.approved && row.by == state.entry.actor_name() {
         return Err(Refusal::DecidedByMaker);
     }
     if row.status != SettlementStatus::Drawn {
         return Err(Refusal::SettlementOver);
     }
-    let row = Settlement { decided_by: command.by.clone(), ..row.clone() };
+    let row = Settlement { decided_by: state.entry.actor_name(), ..row.clone() };
     if command.approved {
         approve(state, row);
     } else {

@@ -1,6 +1,7 @@
 //! Outcomes of custody account movements, taken from the bank's statement (accounting 5.7) or entered by staff.
 
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use crate::accounting::lines::write;
 use crate::accounting::posting;
@@ -11,6 +12,8 @@ use crate::base::refusal::Refusal;
 use crate::ledger::LedgerAccount;
 use crate::rails::call::Answer;
 use crate::rails::engine;
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::journal::PostingReason;
 use crate::state::outcome::Outcome;
@@ -22,8 +25,12 @@ pub struct RecordPayout {
     pub settlement: SettlementId,
     /// `false` if the bank returned the payout.
     pub paid: bool,
-    /// The staff user who records the outcome.
-    pub by: String,
+}
+
+impl StaffCommand for RecordPayout {
+    fn case(&self, _: &State) -> Case {
+        Case::new(Act::PayoutRelease, self.settlement).after(json!({ "paid": self.paid }))
+    }
 }
 
 /// Marks a settlement's payout as paid or returned.

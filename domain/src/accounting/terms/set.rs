@@ -8,6 +8,8 @@ use crate::accounting::reconciliation::take;
 use crate::accounting::terms::{AccountingPolicy, Agreement, LAYOUT_BYTES_MAX};
 use crate::base::ids::LayoutName;
 use crate::base::refusal::Refusal;
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
@@ -56,6 +58,12 @@ pub struct SetLayout {
     pub text: String,
 }
 
+impl StaffCommand for SetLayout {
+    fn case(&self, state: &State) -> Case {
+        Case::new(Act::AgreementMake, self.name).before(state.layout_versions(self.name).last()).after(&self.text)
+    }
+}
+
 /// Stores the next version of a layout.
 ///
 /// # Errors
@@ -69,4 +77,19 @@ pub(crate) fn set_layout(state: &mut State, new: &SetLayout) -> Result<Outcome, 
     state.entry.digest.feed(new);
     state.accounting.terms.layouts.insert(new.name, versions);
     Ok(Outcome::Done)
+}
+
+impl StaffCommand for AccountingPolicy {
+    fn case(&self, state: &State) -> Case {
+        Case::new(Act::AgreementMake, "accounting-policy")
+            .before(state.accounting_policy().to_json())
+            .after(self.to_json())
+    }
+}
+
+impl StaffCommand for Agreement {
+    fn case(&self, state: &State) -> Case {
+        let current = state.agreement_versions(&self.counterparty).last().map(|last| last.to_json());
+        Case::new(Act::AgreementMake, &self.counterparty).before(current).after(self.to_json())
+    }
 }

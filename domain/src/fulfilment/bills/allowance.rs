@@ -15,6 +15,8 @@ use crate::base::table::Table;
 use crate::base::time::BusinessDay;
 use crate::fulfilment::bills::{Allowances, BillCeilings, BillCustomer, BillPolicy, BillUse};
 use crate::orders::payment::PaymentStatus;
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
@@ -134,4 +136,10 @@ pub(crate) fn check_bill_use(state: &State) -> Result<(), String> {
         }
     }
     Ok(())
+}
+
+impl StaffCommand for BillPolicy {
+    fn case(&self, state: &State) -> Case {
+        Case::new(Act::PolicySet, "bill-policy").before(state.bill_policy()).after(self)
+    }
 }

@@ -15,10 +15,13 @@ use crate::base::time::LogTime;
 use crate::cold::keys;
 use crate::fulfilment::lottery::{DrawCancellation, DrawRecord};
 use crate::orders::{OrderStatus, ReversalReason, refund, reversal};
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 /// Number of bets scanned each time the cancellation timer fires.
 const BETS_PER_FIRING: usize = 64;
@@ -30,18 +33,19 @@ pub struct CancelDraw {
     pub product: ProductId,
     /// Draw number; issued by the SP.
     pub draw: DrawId,
-    /// Name of the cancelling user, as given by the caller; stored with the cancellation.
-    pub by: String,
+}
+
+impl StaffCommand for CancelDraw {
+    fn case(&self, state: &State) -> Case {
+        Case::of_product(state, Act::DrawCancel, self.product).after(json!({ "draw_id": self.draw.to_string() }))
+    }
 }
 
 /// Cancels a draw, before or after its close. Idempotent.
 ///
 /// # Errors
 /// In this order: [`Refusal::ProductNotFound`]; [`Refusal::DrawUnknown`].
-pub(crate) fn cancel_draw(
-    state: &mut State,
-    CancelDraw { product, draw, by }: &CancelDraw,
-) -> Result<Outcome, Refusal> {
+pub(crate) fn cancel_draw(state: &mut State, CancelDraw { product, draw }: &CancelDraw) -> Result<Outcome, Refusal> {
     let (product, draw) = (*product, *draw);
     state.product(product).ok_or(Refusal::ProductNotFound)?;
     let row = state.draw_record(product, draw).cloned().or_else(|| {
@@ -57,7 +61,7 @@ pub(crate) fn cancel_draw(
     // All checks have passed; nothing below may fail.
     let id: ReversalId = state.ids.issue(state.now, state.province);
     let next = Some(OrderId::issue(row.opened_at, state.province, 0));
-    row.cancelled = Some(DrawCancellation { id, at: state.now, by: by.clone(), next });
+    row.cancelled = Some(DrawCancellation { id, at: state.now, by: state.entry.actor_name(), next });
     row.closes_at = row.closes_at.min(state.now);
     if let Some(open) = state.lottery.draws.of_product.get_mut(&product).filter(|open| open.id == draw) {
         open.closes_at = row.closes_at;

@@ -17,6 +17,8 @@ use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::fulfilment::lottery::{Draw, DrawRecord};
 use crate::products::{Application, Terms};
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
@@ -49,6 +51,12 @@ pub struct SetDraw {
     pub product: ProductId,
     /// The draw and its closing time.
     pub draw: Draw,
+}
+
+impl StaffCommand for SetDraw {
+    fn case(&self, state: &State) -> Case {
+        Case::of_product(state, Act::DrawSet, self.product)
+    }
 }
 
 /// Opens a draw for a product, or changes the closing time of the same draw.

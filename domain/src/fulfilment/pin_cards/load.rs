@@ -5,10 +5,13 @@ use crate::base::refusal::Refusal;
 use crate::fulfilment::pin_cards::card::{CardLine, CardResult, CardSerial, CardState, NewCard, PinCard};
 use crate::fulfilment::pin_cards::{Batch, Stock};
 use crate::products::Application;
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 /// Maximum number of cards in one batch, which limits the size of its log entry.
 pub const CARDS_PER_BATCH_MAX: usize = 500;
@@ -30,6 +33,12 @@ pub struct LoadCards {
     pub content: u64,
     /// The cards, at most [`crate::fulfilment::pin_cards::load::CARDS_PER_BATCH_MAX`] lines.
     pub lines: Vec<CardLine>,
+}
+
+impl StaffCommand for LoadCards {
+    fn case(&self, state: &State) -> Case {
+        Case::of_product(state, Act::CardsLoad, self.product).after(json!({ "cards": self.lines.len() }))
+    }
 }
 
 /// Loads a batch and returns one result per line. Idempotent by batch id.

@@ -8,11 +8,14 @@ use crate::orders;
 use crate::orders::{OrderEvent, OrderStatus};
 use crate::products::{Application, Terms};
 use crate::sms::templates::SmsText;
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 /// Checks that a valid recipient is given exactly if the product is shipped.
 ///
@@ -38,6 +41,13 @@ pub struct RecordShipment {
     pub carrier: String,
     /// Tracking number; issued by the carrier.
     pub tracking: TrackingNumber,
+}
+
+impl StaffCommand for RecordShipment {
+    fn case(&self, state: &State) -> Case {
+        Case::of_order(state, Act::OrderSettleDelivery, self.order)
+            .after(json!({ "carrier": self.carrier, "tracking_number": self.tracking.to_string() }))
+    }
 }
 
 /// Records that an order was shipped and notifies the buyer. Idempotent.

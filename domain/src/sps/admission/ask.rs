@@ -1,6 +1,7 @@
 //! Submission and maker-checker review of SP applications.
 
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use crate::base::ids::SpApplicationId;
 use crate::base::refusal::Refusal;
@@ -10,6 +11,8 @@ use crate::sps::admission;
 use crate::sps::admission::{
     AdmissionStatus, Contact, DOCUMENTS_MAX, Document, DocumentKind, RiskGrade, SettlementAccount, SpApplication,
 };
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand, check_not_maker};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
@@ -26,8 +29,12 @@ pub struct AskAdmission {
     pub documents: Vec<Document>,
     /// Bank account for its settlement.
     pub account: SettlementAccount,
-    /// The staff user who submits the application, and who cannot review it.
-    pub by: String,
+}
+
+impl StaffCommand for AskAdmission {
+    fn case(&self, _: &State) -> Case {
+        Case::new(Act::SpEnter, &self.name).after(json!({ "notice_url": self.notice_url }))
+    }
 }
 
 /// Decision of a reviewer.
@@ -68,7 +75,7 @@ pub(crate) fn ask_admission(state: &mut State, command: &AskAdmission) -> Result
         documents,
         account: command.account.clone(),
         status: AdmissionStatus::InReview,
-        by: command.by.clone(),
+        by: state.entry.actor_name(),
         at: state.now,
     };
     state.entry.digest.feed(&row);
@@ -83,28 +90,30 @@ pub struct DecideAdmission {
     pub application: SpApplicationId,
     /// Admitted or rejected.
     pub verdict: Verdict,
-    /// The reviewer; must differ from the submitter.
-    pub by: String,
+}
+
+impl StaffCommand for DecideAdmission {
+    fn case(&self, _: &State) -> Case {
+        Case::new(Act::SpAdmit, self.application).after(&self.verdict)
+    }
 }
 
 /// Admits an SP, or rejects its application with a reason.
 ///
 /// # Errors
-/// In this order: [`Refusal::SpApplicationNotFound`]; [`Refusal::SpApplicationOver`]; [`Refusal::AdmittedByAsker`]; on
+/// In this order: [`Refusal::SpApplicationNotFound`]; [`Refusal::SpApplicationOver`]; [`Refusal::DecidedByMaker`]; on
 /// admission, [`Refusal::DocumentExpired`] if a document has expired since submission.
 pub(crate) fn decide_admission(
     state: &mut State,
-    DecideAdmission { application, verdict, by }: &DecideAdmission,
+    DecideAdmission { application, verdict }: &DecideAdmission,
 ) -> Result<Outcome, Refusal> {
     let id = *application;
     let row = state.sp_application(id).ok_or(Refusal::SpApplicationNotFound)?;
     if row.status != AdmissionStatus::InReview {
         return Err(Refusal::SpApplicationOver);
     }
-    if row.by.eq_ignore_ascii_case(by) {
-        return Err(Refusal::AdmittedByAsker);
-    }
-    let (by, at) = (by.to_owned(), state.now);
+    check_not_maker(state.entry.actor, [row.by.as_str()])?;
+    let (by, at) = (state.entry.actor_name(), state.now);
     let (status, outcome) = match verdict {
         Verdict::Reject(reason) => {
             (AdmissionStatus::Rejected { reason: reason.clone(), by, at }, Outcome::SpApplication(id))

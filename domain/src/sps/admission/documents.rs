@@ -4,9 +4,12 @@ use crate::base::ids::{SpApplicationId, SpId};
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::sps::admission::{AdmissionStatus, Document, SpApplication};
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 /// A document that has expired, or soon will.
 #[derive(Debug, Clone, Copy)]
@@ -44,28 +47,29 @@ pub struct RenewDocument {
     pub application: SpApplicationId,
     /// The new document; replaces any of the same kind.
     pub document: Box<Document>,
-    /// The staff user who submits the document.
-    pub by: String,
-    /// The staff user who checked the document; must differ from `by`.
-    pub checked_by: String,
 }
 
-/// Adds a document to an admitted SP, replacing any of the same kind. Requires a maker and a checker.
+impl StaffCommand for RenewDocument {
+    fn case(&self, _: &State) -> Case {
+        let Document { file, kind, valid_until, .. } = &*self.document;
+        Case::new(Act::SpDocument, self.application)
+            .after(json!({ "file": file, "kind": kind.name(), "valid_until": valid_until.to_string() }))
+    }
+}
+
+/// Adds a document to an admitted SP, replacing any of the same kind.
 ///
 /// # Errors
 /// In this order: [`Refusal::SpApplicationNotFound`]; [`Refusal::SpApplicationOver`] unless the application was
-/// admitted; [`Refusal::AdmittedByAsker`] if maker and checker are the same; [`Refusal::DocumentExpired`].
+/// admitted; [`Refusal::DocumentExpired`].
 pub(crate) fn renew_document(
     state: &mut State,
-    RenewDocument { application, document, by, checked_by }: &RenewDocument,
+    RenewDocument { application, document }: &RenewDocument,
 ) -> Result<Outcome, Refusal> {
     let id = *application;
     let row = state.sp_application(id).ok_or(Refusal::SpApplicationNotFound)?;
     if !matches!(row.status, AdmissionStatus::Admitted { .. }) {
         return Err(Refusal::SpApplicationOver);
-    }
-    if by.eq_ignore_ascii_case(checked_by) {
-        return Err(Refusal::AdmittedByAsker);
     }
     check_documents(state, std::slice::from_ref(document))?;
 

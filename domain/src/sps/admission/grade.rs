@@ -4,6 +4,8 @@ use crate::base::ids::SpId;
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::sps::admission::{AdmissionPolicy, AdmissionStatus, RiskGrade};
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
@@ -58,4 +60,10 @@ pub(crate) fn set_admission_policy(state: &mut State, policy: &AdmissionPolicy) 
 pub(crate) fn check_grade(state: &State, sp: SpId, price: Money) -> Result<(), Refusal> {
     let max = state.grade_of(sp).and_then(|grade| state.admission_policy().price_max(grade));
     if max.is_none_or(|max| price <= max) { Ok(()) } else { Err(Refusal::PriceAboveGrade) }
+}
+
+impl StaffCommand for AdmissionPolicy {
+    fn case(&self, state: &State) -> Case {
+        Case::new(Act::PolicySet, "sp-admission-policy").before(state.admission_policy()).after(self)
+    }
 }

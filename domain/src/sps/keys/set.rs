@@ -4,9 +4,12 @@ use crate::base::ids::{SpId, SpKeyId};
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::sps::keys::{KEYS_MAX, OPEN_KEYS_MAX, SetSpKey, SpKey, SpKeyMaterial};
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 /// Adds a key of an SP.
 ///
@@ -60,6 +63,12 @@ pub struct EndSpKey {
     pub key: SpKeyId,
 }
 
+impl StaffCommand for EndSpKey {
+    fn case(&self, _: &State) -> Case {
+        Case::of_sp(Act::SpKeyEnd, self.sp).before(json!({ "key_id": self.key.to_string() }))
+    }
+}
+
 /// Revokes a key and wipes its secret.
 ///
 /// # Errors
@@ -88,4 +97,16 @@ fn prunable_keys(state: &State, sp: SpId) -> Vec<SpKeyId> {
     let before = LogTime(state.now.0.saturating_sub(state.policy.retention_ms));
     let expired = state.sp_keys(sp).filter(|(_, key)| key.end().is_some_and(|end| end < before));
     expired.map(|(id, _)| id).collect()
+}
+
+impl StaffCommand for SetSpKey {
+    fn case(&self, _: &State) -> Case {
+        let public_key = match &self.material {
+            SpKeyMaterial::Public(bytes) => Some(hex::encode(bytes)),
+            SpKeyMaterial::Secret(_) => None,
+        };
+        Case::of_sp(Act::SpKeySet, self.sp).after(
+            json!({ "algorithm": self.algorithm.name(), "key_id": self.key.to_string(), "public_key": public_key }),
+        )
+    }
 }

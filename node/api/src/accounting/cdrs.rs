@@ -205,7 +205,7 @@ async fn close(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;
     call.query(&[])?;
     call.no_body()?;
-    let reply = api.propose(call.request(key, &()), Verb::CloseCdrFile).await?;
+    let reply = api.propose(call.request(key, &()), Verb::CloseCdrFile(mpss_domain::command::CloseCdrFile)).await?;
     let Outcome::CdrFile(number) = reply.outcome else { return Err(EdgeCode::Internal.into()) };
     // The file is closed: what fails from here on must not say that nothing has happened.
     api.context.replica.read_at(reply.index, |_| ()).await.map_err(|_| EdgeCode::OutcomeUnknown)?;

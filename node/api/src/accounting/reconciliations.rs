@@ -126,12 +126,12 @@ impl RunBody {
             day: run.day.to_string(),
             version: run.files.len(),
             status: status.name(),
-            file: run.files.last().map(|(file, at)| FileBody {
+            file: run.files.last().map(|(file, at, by)| FileBody {
                 sha256: hex::encode(file.sha256),
                 lines: file.lines,
                 sum_fen: file.sum.as_fen(),
                 layout: file.layout.to_string(),
-                by: file.by.clone(),
+                by: by.clone(),
                 taken_at: at.to_string(),
             }),
             counts: counts.iter().map(|(class, count)| (class.name(), count.lines)).collect(),

@@ -149,8 +149,7 @@ async fn send(State(api): State<ApiState>, request: Request) -> Answer {
     if call.staff()?.sp.is_some_and(|own| counterparty != Counterparty::Sp(own)) {
         return Err(Refusal::NotPermitted.into());
     }
-    let by = call.staff_name()?;
-    Box::pin(take(&api, &call, &query, Offer { counterparty, day, layout: None, by }, (body, announced))).await
+    Box::pin(take(&api, &call, &query, Offer { counterparty, day, layout: None }, (body, announced))).await
 }
 
 /// Send the SP's own file of a day.
@@ -172,7 +171,7 @@ async fn send(State(api): State<ApiState>, request: Request) -> Answer {
 async fn send_own(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let counterparty = Counterparty::Sp(call.sp()?);
     let query = call.query(&["layout", "check"])?;
-    let offer = Offer { by: counterparty.to_string(), counterparty, day: day_of(call.param("day"))?, layout: None };
+    let offer = Offer { counterparty, day: day_of(call.param("day"))?, layout: None };
     Box::pin(take(&api, &call, &query, offer, (call.body.clone().into(), None))).await
 }
 

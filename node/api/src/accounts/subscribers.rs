@@ -136,8 +136,7 @@ pub(crate) async fn record_tier(State(api): State<ApiState>, call: ApiRequest) -
     let ask: TierAsk<'_> = call.json()?;
     let tiers = Tier::ALL.map(|tier| (tier.name(), tier));
     let tier = field::choice("tier", ask.tier.as_str(), &tiers)?;
-    let checked_by = call.staff_name()?;
-    let verb = Verb::RecordTier(command::RecordTier { msisdn, tier, checked_by });
+    let verb = Verb::RecordTier(command::RecordTier { msisdn, tier });
     let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
     let body = TierBody { msisdn: Shown(msisdn), tier: tier.name(), log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))

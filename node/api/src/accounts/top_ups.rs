@@ -251,7 +251,7 @@ const METHODS: [(&str, Method); 3] =
 
 /// Data of a top-up, by payment method.
 enum Paid {
-    Cash(Money, String),
+    Cash(Money),
     RechargeCard(CardPin),
     BankCard(Money, PaymentPassword),
 }
@@ -278,7 +278,9 @@ pub(crate) async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let paid = match field::choice("method", ask.method.as_str(), &METHODS)? {
         Method::Cash => {
             ask.only(&["amount"], IN_CASH)?;
-            Paid::Cash(needed("amount", money, IN_CASH)?, api.cash_agent(&call, account.province())?)
+            let money = needed("amount", money, IN_CASH)?;
+            api.cash_agent(&call, account.province())?;
+            Paid::Cash(money)
         }
         Method::RechargeCard => Paid::RechargeCard(recharge::card_of(&ask)?),
         Method::BankCard => {
@@ -290,14 +292,14 @@ pub(crate) async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answe
     if let Some(elsewhere) = api.elsewhere(account.province()) {
         return api.forward(&call, elsewhere).await;
     }
-    let (money, agent) = match paid {
-        Paid::Cash(money, agent) => (money, agent),
+    let money = match paid {
+        Paid::Cash(money) => money,
         Paid::RechargeCard(pin) => return recharge::take(&api, &call, &ask, account, pin).await,
         Paid::BankCard(money, password) => {
             return bank_top_up::take(&api, &call, &ask, (account, money), password).await;
         }
     };
-    let reply = api.home.top_up_cash(call.request(key, &ask), account, money, agent).await.map_err(of_path)?;
+    let reply = api.home.top_up_cash(call.request(key, &ask), account, money).await.map_err(of_path)?;
     let Outcome::ToppedUp { top_up, account, amount, balance } = reply.outcome else {
         return Err(unexpected(&reply));
     };

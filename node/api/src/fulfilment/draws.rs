@@ -134,8 +134,7 @@ pub(crate) async fn cancel(State(api): State<ApiState>, call: ApiRequest) -> Ans
     let (key, product): (_, ProductId) = (call.key()?, call.id()?);
     let ask: CancelAsk<'_> = call.json()?;
     let draw: DrawId = field::id("draw_id", ask.draw_id.as_str())?;
-    let by = call.staff_name()?;
-    let verb = Verb::CancelDraw(command::CancelDraw { product, draw, by });
+    let verb = Verb::CancelDraw(command::CancelDraw { product, draw });
     let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
     let body = CancelledBody { product_id: Shown(product), draw_id: Shown(draw), log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))

@@ -216,13 +216,9 @@ impl<'a> ProductBody<'a> {
 }
 
 /// Has a product recorded whose uploader is known.
-pub(super) async fn record(api: &ApiState, request: CallerRequest, ask: &UploadAsk<'_>, by: String) -> Answer {
-    let terms = ask.understand()?;
-    let verb = Verb::UploadProduct(command::UploadProduct {
-        target: command::UploadTarget::New,
-        terms: terms.clone(),
-        by: by.clone(),
-    });
+pub(super) async fn record(api: &ApiState, request: CallerRequest, ask: &UploadAsk<'_>) -> Answer {
+    let (terms, by) = (ask.understand()?, request.caller.name().map(|name| name.to_string()).unwrap_or_default());
+    let verb = Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms: terms.clone() });
     let reply = api.propose(request, verb).await?;
     let Outcome::Product(id) = reply.outcome else { return Err(unexpected(&reply)) };
     let body = ProductBody::uploaded(id, &terms, &by, reply.index);
@@ -242,7 +238,7 @@ pub(crate) async fn upload(State(api): State<ApiState>, call: ApiRequest) -> Ans
     let ask: UploadAsk<'_> = call.json()?;
     let terms = ask.understand()?;
     api.check_province(terms.sp.province())?;
-    record(&api, call.request(key, &ask), &ask, call.staff_name()?).await
+    record(&api, call.request(key, &ask), &ask).await
 }
 
 /// Change a product.
@@ -262,7 +258,6 @@ pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Ans
     let verb = Verb::UploadProduct(command::UploadProduct {
         target: command::UploadTarget::Existing(id),
         terms: terms.clone(),
-        by: by.clone(),
     });
     let reply = api.propose(call.request(key, &ask), verb).await.map_err(missing_product)?;
     let status = match reply.outcome {
@@ -389,10 +384,9 @@ pub(crate) async fn review(State(api): State<ApiState>, call: ApiRequest) -> Ans
         (false, Some(reason)) => Some(reason),
         (false, None) => return Err(Problem::field(EdgeCode::MissingField, "reason", "required to reject")),
     };
-    let by = call.staff_name()?;
     let status = if approve { ProductStatus::Approved.name() } else { "rejected" };
     let request = call.request(key, &ask);
-    step(&api, request, product, Verb::ReviewProduct(command::ReviewProduct { product, rejected, by }), status).await
+    step(&api, request, product, Verb::ReviewProduct(command::ReviewProduct { product, rejected }), status).await
 }
 
 /// Publish an approved product (上架).

@@ -312,7 +312,7 @@ pub(crate) async fn freeze(State(api): State<ApiState>, call: ApiRequest) -> Ans
     let ask: FreezeAsk<'_> = call.json()?;
     let until = ask.until.as_ref().map(|text| field::time("until", text.as_str())).transpose()?;
     let account = account_on(&api, id).await?;
-    let reply = api.home.freeze_by_office(call.request(key, &ask), account, until, "bank").await?;
+    let reply = api.home.freeze_by_office(call.request(key, &ask), account, until).await?;
     account_answer(&api, StatusCode::OK, &reply).await
 }
 
@@ -331,7 +331,7 @@ pub(crate) async fn unfreeze(State(api): State<ApiState>, call: ApiRequest) -> A
     let (key, id): (_, BindingId) = (call.key()?, call.id()?);
     call.no_body()?;
     let account = account_on(&api, id).await?;
-    let reply = api.home.unfreeze_by_office(call.request(key, &()), account, "bank").await?;
+    let reply = api.home.unfreeze_by_office(call.request(key, &()), account).await?;
     account_answer(&api, StatusCode::OK, &reply).await
 }
 

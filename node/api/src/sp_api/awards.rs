@@ -59,7 +59,6 @@ impl SpAwardAsk<'_> {
             msisdn: field::msisdn("msisdn", self.msisdn.as_str())?,
             prize: amount("prize", self.prize.as_str())?,
             wanted: field::account_kind("account_kind", self.account_kind.as_str())?,
-            by: super::products::uploader(sp),
         })
     }
 }

@@ -4,7 +4,6 @@
 //! Whose goods they are is whose key has signed. An SP that names another one is told that it is not there.
 
 use axum::extract::State;
-use mpss_domain::SpId;
 use mpss_http::validation::json::Str;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -48,11 +47,6 @@ pub(crate) struct SpUploadAsk<'a> {
     delivery_deadline_ms: Option<u32>,
 }
 
-/// Uploader name of products that an SP uploads itself: no reviewer has this name.
-pub(super) fn uploader(sp: SpId) -> String {
-    format!("sp:{sp}")
-}
-
 /// Upload a product of the SP for review.
 ///
 /// Signed.
@@ -73,7 +67,7 @@ pub(crate) async fn upload(State(api): State<ApiState>, call: ApiRequest) -> Ans
         ask.price.as_str(),
         ask.delivery_deadline_ms,
     );
-    products::record(&api, call.request(key, &ask), &own, uploader(sp)).await
+    products::record(&api, call.request(key, &ask), &own).await
 }
 
 /// Upload a batch file of the SP's products.
@@ -92,5 +86,5 @@ pub(crate) async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let key = own_key(sp, &call)?;
     call.query(&[])?;
     call.media_type("text/csv")?;
-    files::take(api, &call, key, Whose::Only(sp), &uploader(sp)).await
+    files::take(api, &call, key, Whose::Only(sp)).await
 }

@@ -136,13 +136,13 @@ impl ActBody {
         let mut decision = state.check_decision(row, caller, true);
         if row.status == ActStatus::Waiting {
             body.changes = ActChange::between([&case.before, &case.after]);
-            decision = decision.and(body.foresee(state, &row.verb()));
+            decision = decision.and(body.foresee(state, row));
         }
         Self { refusal: decision.err().map(|refusal| refusal.code().to_owned()), ..body }
     }
 
-    fn foresee(&mut self, state: &ProvinceState, verb: &Verb) -> Result<(), Refusal> {
-        let preview = state.preview(verb)?;
+    fn foresee(&mut self, state: &ProvinceState, row: &AskedAct) -> Result<(), Refusal> {
+        let preview = state.preview(row.maker, &row.verb())?;
         for record in preview.journal {
             let JournalBody::Posted { postings, .. } = record.body else { continue };
             for (account, amount) in postings {
@@ -252,9 +252,9 @@ struct ActDecision {
     responses((status = 200, description = "Decided", body = ActTaken)),
 )]
 async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let (by, key, ask) = (call.staff()?.actor, call.key()?, call.json::<ActDecision>()?);
+    let (key, ask) = (call.key()?, call.json::<ActDecision>()?);
     let reason = ask.reason.as_ref().map(|reason| text::text("reason", reason, text::REASON_CHARS_MAX)).transpose()?;
-    let decision = DecideAct { act: call.id()?, by, approved: ask.approved, reason: reason.unwrap_or_default() };
+    let decision = DecideAct { act: call.id()?, approved: ask.approved, reason: reason.unwrap_or_default() };
     act(&api, call.request(key, &ask), Verb::DecideAct(Box::new(decision)), None).await
 }
 

@@ -107,7 +107,7 @@ async fn a_large_prize_is_taxed_and_two_people_give_it() {
     assert_eq!((&asked["status"], &asked["tax"]), (&json!("awaiting_approval"), &json!("6.00")));
     let path = format!("/v1/awards/{}/decision", asked["award_id"].as_str().unwrap());
     let decide = |key: &'static str, token: &'static str| shop.post_as(token, &path, key, json!({"approved": true}));
-    decide("same", "dev-finance").await.problem(422, "approved_by_asker");
+    decide("same", "dev-finance").await.problem(422, "decided_by_maker");
     decide("boss", "dev-finance-2").await.is(200);
     decide("late", "dev-finance-2").await.problem(422, "wrong_award_status");
     // What was said first is said again, although it has been paid since.

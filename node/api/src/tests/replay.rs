@@ -147,7 +147,7 @@ async fn a_refusal_is_the_first_answer_as_well() {
     shop.post("/v1/accounts", "x", json!({})).await.is(400);
     shop.trial
         .home
-        .top_up_cash(shop.trial.request(), shop.trial.open(local(2), Money::ZERO).await, Money::yuan(1), "a".into())
+        .top_up_cash(shop.trial.request(), shop.trial.open(local(2), Money::ZERO).await, Money::yuan(1))
         .await
         .unwrap();
     let again = shop.ask(buy()).await;

@@ -117,7 +117,7 @@ async fn a_product_goes_from_upload_to_sale_and_back() {
 
     let path = |step: &str| format!("/v1/products/{product}/{step}");
     let own = json!({"decision": "approve"});
-    shop.post_as("dev-reviewer", &path("review"), "own", own).await.problem(422, "reviewed_by_uploader");
+    shop.post_as("dev-reviewer", &path("review"), "own", own).await.problem(422, "decided_by_maker");
     let reject = json!({"decision": "reject", "reason": "no picture"});
     assert_eq!(shop.post(&path("review"), "reject", reject).await.is(200).json()["status"], "rejected");
     let shown = shop.get(&format!("/v1/products/{product}")).await.is(200).json();

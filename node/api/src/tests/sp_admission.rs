@@ -58,7 +58,7 @@ async fn an_sp_is_admitted_by_somebody_else_and_its_account_is_seen_by_nobody() 
     let told = decide("1", json!({"decision": "approve"})).await;
     assert_eq!(told.problem(400, "missing_field").as_deref(), Some("risk_grade"));
     decide("2", json!({"decision": "reject"})).await.problem(400, "missing_field");
-    shop.post_as("dev-reviewer", &review, "3", approve()).await.problem(422, "admitted_by_asker");
+    shop.post_as("dev-reviewer", &review, "3", approve()).await.problem(422, "decided_by_maker");
     let admitted = decide("4", approve()).await.is(200).json();
     decide("5", approve()).await.problem(422, "sp_application_over");
     let sp = admitted["sp_id"].as_str().unwrap();

@@ -21,7 +21,7 @@ use super::alarms;
 use super::cdr_files::receipt::{self, RECEIPT_BYTES_MAX};
 use super::cdr_files::shelf::{self, on_disk};
 use super::take::{Awaited, Offer, TakeError, not_stored};
-use crate::caller::{Caller, CallerRequest};
+use crate::caller::{Caller, CallerRequest, Proof, Who};
 use crate::context::Context;
 use crate::request_error::RequestError;
 
@@ -118,7 +118,7 @@ async fn is_receipt(dir: &dyn Disk, name: &str) -> bool {
 }
 
 async fn import(context: &Context, dir: &Arc<dyn Disk>, name: &str, claimed: &str) -> Result<(), TakeError> {
-    let request = CallerRequest::without_id(Caller::ANYBODY);
+    let request = CallerRequest::without_id(Caller::new(Who::Inbox, Proof::Nothing));
     let malformed = |code, what: &str| RequestError::Malformed { code, field: "file", what: what.to_owned() };
     if !name.starts_with("RECON-") {
         let (dir, claimed) = (dir.clone(), claimed.to_owned());
@@ -131,7 +131,7 @@ async fn import(context: &Context, dir: &Arc<dyn Disk>, name: &str, claimed: &st
     }
     let (counterparty, day, _) = parse_name(name)
         .ok_or_else(|| malformed("invalid_value", "its name is not RECON-COUNTERPARTY-YYYY-MM-DD-N.csv"))?;
-    let awaited = Awaited::of(context, Offer { counterparty, day, layout: None, by: "inbox".to_owned() }).await?;
+    let awaited = Awaited::of(context, Offer { counterparty, day, layout: None }).await?;
     let bytes_max = context.settings.accounting.file_bytes_max;
     let blob = context.replica.papers().take_from(dir.clone(), claimed, bytes_max).await;
     awaited.take(context, &request, blob.map_err(|error| not_stored(context, &error))?).await.map(drop)

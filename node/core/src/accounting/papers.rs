@@ -21,7 +21,7 @@ pub(super) async fn keep(context: Context) {
         let started = clock.monotonic();
         let mut missing: Vec<_> = {
             let state = context.replica.read(State::clone);
-            let referenced = state.runs().flat_map(|run| &run.files).map(|(file, _)| file.sha256);
+            let referenced = state.runs().flat_map(|run| &run.files).map(|(file, ..)| file.sha256);
             referenced.filter(|blob| !present.contains(blob)).collect()
         };
         let pause = SCAN_INTERVAL.max(clock.monotonic().saturating_sub(started) * PAUSE_TIMES);

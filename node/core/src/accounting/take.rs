@@ -26,8 +26,6 @@ pub struct Offer {
     pub day: BusinessDay,
     /// The file's layout. `None` selects the agreement's layout, or else the canonical one.
     pub layout: Option<LayoutName>,
-    /// The sender's name. May be empty.
-    pub by: String,
 }
 
 /// An error importing a file or a receipt.
@@ -150,7 +148,7 @@ impl Awaited {
             let files = state.run_of(&self.offer.counterparty, self.offer.day).into_iter().flat_map(|run| &run.files);
             let is_same =
                 |file: &&TakenFile| file.sha256 == sha256 && (file.layout, file.layout_version) == self.version;
-            (files.map(|(file, _)| file).find(is_same).cloned(), state.now())
+            (files.map(|(file, ..)| file).find(is_same).cloned(), state.now())
         });
         let file = if let Some(known) = known {
             known
@@ -167,7 +165,6 @@ impl Awaited {
                 lines: summary.lines,
                 sum: Money::fen(summary.sum_fen.cast_signed()),
                 balances: balances.map(|(opening, closing)| (Money::fen(opening), Money::fen(closing))),
-                by: self.offer.by,
             }
         };
         let Offer { counterparty, day, .. } = self.offer;

@@ -200,8 +200,7 @@ async fn award_is_retried_until_the_home_province_is_upgraded() {
     node.propose(Verb::RecordPayment(command::RecordPayment { order, result: Ok(()) })).await;
     node.propose(Verb::RecordDeliveries(command::RecordDeliveries { answers: vec![(order, true)] })).await;
     let sp = node.order(order).sp;
-    node.propose(Verb::FundPool(command::FundPool { sp, amount: Money::yuan(100), out: false, by: "finance".into() }))
-        .await;
+    node.propose(Verb::FundPool(command::FundPool { sp, amount: Money::yuan(100), out: false })).await;
     let request = Verb::AskAward(command::AskAward {
         sp,
         reference: "L-1".into(),
@@ -210,7 +209,6 @@ async fn award_is_retried_until_the_home_province_is_upgraded() {
         msisdn: visitor(1),
         prize: Money::yuan(5),
         wanted: AccountKind::StoredValue,
-        by: "clerk".into(),
     });
     let Outcome::Award(award) = node.propose(request).await.outcome else { panic!("no award") };
     node.peers.behave(Manner::Refuses(Refusal::NotYet.number()));

@@ -251,9 +251,8 @@ impl Home {
         request: CallerRequest,
         account: AccountId,
         amount: Money,
-        agent: String,
     ) -> Result<Reply, RequestError> {
-        self.propose(request, Verb::TopUpCash(command::TopUpCash { account, amount, agent })).await
+        self.propose(request, Verb::TopUpCash(command::TopUpCash { account, amount })).await
     }
 
     /// Starts a card binding at the bank's request.
@@ -347,22 +346,16 @@ impl Home {
         request: CallerRequest,
         account: AccountId,
         until: Option<LogTime>,
-        by: &str,
     ) -> Result<Reply, RequestError> {
-        self.propose(request, Verb::FreezeByOffice(command::FreezeByOffice { account, until, by: by.to_owned() })).await
+        self.propose(request, Verb::FreezeByOffice(command::FreezeByOffice { account, until })).await
     }
 
     /// Lifts a freeze on behalf of the party that imposed it: customer service or a bank.
     ///
     /// # Errors
     /// [`RequestError`] if the request is refused or cannot be committed.
-    pub async fn unfreeze_by_office(
-        &self,
-        request: CallerRequest,
-        account: AccountId,
-        by: &str,
-    ) -> Result<Reply, RequestError> {
-        self.propose(request, Verb::UnfreezeByOffice(command::UnfreezeByOffice { account, by: by.to_owned() })).await
+    pub async fn unfreeze_by_office(&self, request: CallerRequest, account: AccountId) -> Result<Reply, RequestError> {
+        self.propose(request, Verb::UnfreezeByOffice(command::UnfreezeByOffice { account })).await
     }
 
     /// Transfers money to another subscriber of any province.

@@ -49,9 +49,9 @@ impl National {
             price: Money::yuan(1),
             delivery_deadline_ms: 60_000,
         };
-        let upload = Verb::UploadProduct(command::UploadProduct { target: product.into(), terms, by: "lucy".into() });
+        let upload = Verb::UploadProduct(command::UploadProduct { target: product.into(), terms });
         let Outcome::Product(product) = self.execute(upload) else { panic!("no product") };
-        self.execute(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "rita".into() }));
+        self.execute(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None }));
         self.execute(Verb::PublishProduct(command::PublishProduct { product }));
         product
     }

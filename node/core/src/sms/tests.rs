@@ -229,7 +229,7 @@ async fn account_lifecycle_works_by_sms() {
     let account = node.context.replica.read(|state| {
         state.select_account(me, AccountSelector::Kind(AccountKind::StoredValue)).map(|account| account.id)
     });
-    node.home.top_up_cash(node.request(), account.unwrap(), Money::yuan(50), "agent".into()).await.unwrap();
+    node.home.top_up_cash(node.request(), account.unwrap(), Money::yuan(50)).await.unwrap();
     assert!(node.send_sms(me, "ZF 18900000002 12.50 739164").await[0].contains("向189****0002转账12.50元"));
     assert_eq!(node.account_of(other).unwrap().1, Money::fen(1_250));
     assert!(node.send_sms(me, "ZF 18900000002 100 739164").await[0].contains("支付未成功：余额不足"));
@@ -282,7 +282,7 @@ async fn resent_payment_is_executed_only_if_the_first_was_refused() {
     let words = "ZF 18900000002 50 739164";
     assert!(node.send_sms(me, words).await[0].contains("余额不足"));
     assert_eq!(node.send_sms(me, words).await.len(), 0, "redelivery by the SMSC");
-    let top_up = command::TopUpCash { account, amount: Money::yuan(100), agent: "shop".into() };
+    let top_up = command::TopUpCash { account, amount: Money::yuan(100) };
     node.propose(Verb::TopUpCash(top_up)).await;
     node.later(21_000).await;
     assert!(node.send_sms(me, words).await[0].contains("转账50.00元"), "the first was refused, so this is a new order");

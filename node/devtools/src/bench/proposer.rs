@@ -272,7 +272,7 @@ async fn open(run: &Run, msisdn: Msisdn, turn: u64, balance: i64) {
         Some(Outcome::Refused(refusal)) => return run.error(refusal.code()),
         _ => return run.error("no_answer"),
     };
-    let verb = Verb::TopUpCash(command::TopUpCash { account, amount: Money::fen(balance), agent: "bench".into() });
+    let verb = Verb::TopUpCash(command::TopUpCash { account, amount: Money::fen(balance) });
     match run.propose(&Command::new(Some(request(TOP_UP_RUN, turn)), verb)).await.map(|reply| reply.outcome) {
         Some(Outcome::ToppedUp { .. }) => {
             run.acknowledged.fetch_add(1, Ordering::Relaxed);

@@ -157,11 +157,11 @@ fn add_files(console: &Console<'_>, page: &mut PageBuilder<'_>, run: &Run, here:
         console.t("金额", "Amount"),
         "SHA-256",
     ]);
-    for (index, (file, at)) in run.files.iter().enumerate().rev() {
+    for (index, (file, at, by)) in run.files.iter().enumerate().rev() {
         let current = if index + 1 == run.files.len() { console.t("当前版本", "current") } else { "" };
         table.row([
             Cell::text(index + 1).caption(current),
-            Cell::time(*at).caption(&file.by),
+            Cell::time(*at).caption(by),
             Cell::text(file.layout),
             Cell::count(file.lines),
             Cell::money(file.sum),

@@ -41,9 +41,7 @@ impl Fixture {
         );
 
         let product = site.upload(sp, "tea <b>", "zhu").await;
-        site.trial
-            .propose(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "hua".into() }))
-            .await;
+        site.trial.propose(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None })).await;
         site.trial.propose(Verb::PublishProduct(command::PublishProduct { product })).await;
         let (mut buyer, mut orders) = (site.signed_in(1).await, Vec::new());
         for _ in 0..3 {
@@ -101,7 +99,7 @@ impl Site {
     /// Submits an agreement and approves it on the approvals page, whose HTML it returns.
     async fn agree(&self, terms: Agreement) -> String {
         let (by, verb) = (Actor::Person("cai".parse().unwrap()), Verb::SetAgreement(terms.into()));
-        self.trial.propose(Verb::AskAct(Box::new(command::AskAct { by, reason: String::new(), verb }))).await;
+        self.trial.propose(mpss_domain::Command::staff(by, verb)).await;
         let mut checker = self.person("jin").await;
         let waiting = checker.get("/finance/approvals").await;
         let decision = [("id", &*waiting.field("id")), ("decision", "approve")];

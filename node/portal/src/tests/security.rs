@@ -102,9 +102,7 @@ async fn user_content_is_escaped() {
     let site = Site::open().await;
     let seller = site.sp("<script>sells").await;
     let product = site.upload(seller, "<script>is sold", "alice").await;
-    site.trial
-        .propose(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "rita".into() }))
-        .await;
+    site.trial.propose(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None })).await;
     site.trial.propose(Verb::PublishProduct(command::PublishProduct { product })).await;
     let mut browser = site.signed_in(1).await;
     for path in ["/".to_owned(), format!("/goods/{product}"), "/?number=%22%3E%3Cscript%3E&lang=en".to_owned()] {

@@ -46,7 +46,7 @@ async fn reviewer_cannot_approve_own_upload() {
     let approve = [("decision", "approve")];
     let refused = browser.submit("/desk", &format!("/desk/goods/{own}/review"), &approve).await;
     assert_eq!(refused.status, StatusCode::UNPROCESSABLE_ENTITY, "{}", refused.text);
-    refused.assert_error(422, "reviewed_by_uploader");
+    refused.assert_error(422, "decided_by_maker");
     let done = browser.submit("/desk", &format!("/desk/goods/{others}/review"), &approve).await;
     assert_eq!(done.location, "/desk", "{}", done.text);
     browser.submit("/desk", &format!("/desk/goods/{others}/publish"), &[]).await;
@@ -67,9 +67,7 @@ async fn merchant_sees_only_own_products_and_orders() {
     let other = site.sp("second").await;
     let (own, others) = (site.upload(sp, "own thing", "zhu").await, site.upload(other, "other thing", "lucy").await);
     for product in [own, others] {
-        site.trial
-            .propose(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None, by: "reviewer".into() }))
-            .await;
+        site.trial.propose(Verb::ReviewProduct(command::ReviewProduct { product, rejected: None })).await;
         site.trial.propose(Verb::PublishProduct(command::PublishProduct { product })).await;
     }
     let mut buyer = site.signed_in(1).await;
@@ -143,7 +141,7 @@ async fn merchant_refunds_and_exports_own_orders() {
     let (site, sp) = site().await;
     let _actors = site.trial.actors().await;
     let (own, others) = (site.upload(sp, "=1+1", "lucy").await, site.trial.product(Scope::Local).await);
-    let review = command::ReviewProduct { product: own, rejected: None, by: "hua".into() };
+    let review = command::ReviewProduct { product: own, rejected: None };
     site.trial.propose(Verb::ReviewProduct(review)).await;
     site.trial.propose(Verb::PublishProduct(command::PublishProduct { product: own })).await;
     let mut buyer = site.signed_in(1).await;

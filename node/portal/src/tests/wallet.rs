@@ -42,7 +42,7 @@ async fn orders_and_statement_show_product_titles() {
     let site = Site::open().await;
     let (one, other) = (site.trial.product(Scope::Local).await, site.sp("seller two").await);
     let second = site.upload(other, "second thing", "lucy").await;
-    let review = command::ReviewProduct { product: second, rejected: None, by: "rita".into() };
+    let review = command::ReviewProduct { product: second, rejected: None };
     site.trial.propose(Verb::ReviewProduct(review)).await;
     site.trial.propose(Verb::PublishProduct(command::PublishProduct { product: second })).await;
     let mut browser = site.signed_in(1).await;

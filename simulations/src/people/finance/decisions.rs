@@ -28,14 +28,14 @@ impl FinanceDesk {
             self.pause(&random, 1_000).await;
             let way = *random.pick(&[Way::WriteOff, Way::WriteOff, Way::WriteOff, Way::SpBears, Way::Claim]);
             let decisions = vec![Decision { difference, way, note: "looked at".to_owned(), sp }];
-            let asked = self.ask(&key, Verb::Adjust(Adjust { decisions, by: MAKER.to_owned() })).await;
+            let asked = self.ask_as(MAKER, &key, Verb::Adjust(Adjust { decisions })).await;
             let Some(Outcome::Adjustment(adjustment)) = asked else { continue };
-            let word = |approved, by| Verb::DecideAdjustment(DecideAdjustment { adjustment, approved, by });
+            let word = |approved| Verb::DecideAdjustment(DecideAdjustment { adjustment, approved });
             self.check(&key, &random, word).await;
             if random.happens(250_000) {
                 let key = format!("{key} undone");
-                let undo = ReverseAdjustment { adjustment, note: "a mistake".to_owned(), by: MAKER.to_owned() };
-                self.ask(&key, Verb::ReverseAdjustment(undo)).await;
+                let undo = ReverseAdjustment { adjustment, note: "a mistake".to_owned() };
+                self.ask_as(MAKER, &key, Verb::ReverseAdjustment(undo)).await;
                 self.check(&key, &random, word).await;
             }
         }
@@ -55,22 +55,21 @@ impl FinanceDesk {
                 continue;
             }
             let key = format!("settle {counterparty} {day}");
-            let asked =
-                self.ask(&key, Verb::Settle(Settle { counterparty, upto_day: day, by: MAKER.to_owned() })).await;
+            let asked = self.ask_as(MAKER, &key, Verb::Settle(Settle { counterparty, upto_day: day })).await;
             let Some(Outcome::Settlement(settlement)) = asked else { continue };
-            let word = |approved, by| Verb::DecideSettlement(DecideSettlement { settlement, approved, by });
+            let word = |approved| Verb::DecideSettlement(DecideSettlement { settlement, approved });
             self.check(&key, &random, word).await;
         }
     }
 
     /// The second person's `word`, mostly yes; each time under a request id of its own.
-    async fn check(&self, key: &str, random: &SeededRandom, word: impl Fn(bool, String) -> Verb) {
+    async fn check(&self, key: &str, random: &SeededRandom, word: impl Fn(bool) -> Verb) {
         if random.happens(200_000) {
-            self.ask(&format!("{key} own"), word(true, MAKER.to_uppercase())).await;
+            self.ask_as(MAKER, &format!("{key} own"), word(true)).await;
         }
-        self.ask(&format!("{key} word"), word(random.happens(850_000), CHECKER.to_owned())).await;
+        self.ask_as(CHECKER, &format!("{key} word"), word(random.happens(850_000))).await;
         if random.happens(400_000) {
-            self.ask(&format!("{key} word again"), word(true, CHECKER.to_owned())).await;
+            self.ask_as(CHECKER, &format!("{key} word again"), word(true)).await;
         }
     }
 }

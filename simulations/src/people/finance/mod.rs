@@ -8,7 +8,9 @@ mod terms;
 use std::time::Duration;
 
 use futures::future::join_all;
+use mpss_core::staff::built_in;
 use mpss_domain::accounting::Counterparty;
+use mpss_domain::staff::Actor;
 use mpss_domain::{Command, Outcome, ProvinceId, Request, State, Verb};
 use mpss_runtime::Clock;
 use xxhash_rust::xxh3::xxh3_128;
@@ -65,11 +67,20 @@ impl FinanceDesk {
         parties
     }
 
-    /// Has a command done under the request id `key`; nothing when the outcome is unknown.
+    /// Proposes a command as the node, under the idempotency key `key`. Returns `None` if the outcome is unknown.
     async fn ask(&self, key: &str, verb: Verb) -> Option<Outcome> {
-        let name = verb.name();
+        self.submit(key, Command::internal(verb)).await
+    }
+
+    /// Like [`Self::ask`], as a built-in staff user.
+    async fn ask_as(&self, user: &str, key: &str, verb: Verb) -> Option<Outcome> {
+        self.submit(key, Command::staff(Actor::Person(built_in::name(user)), verb)).await
+    }
+
+    async fn submit(&self, key: &str, command: Command) -> Option<Outcome> {
+        let name = command.verb.name();
         let request = Request { key: xxh3_128(format!("finance {key}").as_bytes()), content: 0 };
-        let command = Command::new(Some(request), verb);
+        let command = Command { request: Some(request), ..command };
         let outcome = propose(self.country(), self.province, &command, &self.random(key)).await.1?.outcome;
         match &outcome {
             Outcome::Refused(refusal) => self.country().tally().count(&format!("refused: {}", refusal.code())),
@@ -106,7 +117,7 @@ impl FinanceDesk {
             }
         }
         if !self.province.is_national() {
-            self.ask(&format!("end {}", midnight.day), Verb::CloseCdrFile).await;
+            self.ask(&format!("end {}", midnight.day), Verb::CloseCdrFile(mpss_domain::command::CloseCdrFile)).await;
         }
     }
 }

@@ -1,11 +1,9 @@
 //! The terms that a desk agrees before anybody lives, each with a second person (accounting 4.1, 5.1).
 
-use mpss_core::staff::built_in;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::fees::{FeeRule, RefundFee, Tier};
-use mpss_domain::command::{AccountingPolicy, Agreement, AskAct, DecideAct, FeePlan};
+use mpss_domain::command::{AccountingPolicy, Agreement, DecideAct, FeePlan};
 use mpss_domain::products::Application;
-use mpss_domain::staff::Actor;
 use mpss_domain::{BusinessDay, Money, Outcome, SpId, Verb};
 
 use super::{CHECKER, FinanceDesk, MAKER};
@@ -45,14 +43,12 @@ impl FinanceDesk {
     async fn change(&self, key: &str, verb: Verb) -> Result<(), String> {
         let name = verb.name();
         let refused = |outcome| format!("{}: {name} is answered {outcome:?}", self.province);
-        let person = |name| Actor::Person(built_in::name(name));
-        let ask = AskAct { by: person(MAKER), reason: String::new(), verb };
-        let act = match self.ask(key, Verb::AskAct(Box::new(ask))).await {
+        let act = match self.ask_as(MAKER, key, verb).await {
             Some(Outcome::ActWaits(act)) => act,
             other => return Err(refused(other)),
         };
-        let decision = DecideAct { act, by: person(CHECKER), approved: true, reason: String::new() };
-        match self.ask(&format!("{key} approved"), Verb::DecideAct(Box::new(decision))).await {
+        let decision = DecideAct { act, approved: true, reason: String::new() };
+        match self.ask_as(CHECKER, &format!("{key} approved"), Verb::DecideAct(Box::new(decision))).await {
             Some(Outcome::Done) => Ok(()),
             other => Err(refused(other)),
         }

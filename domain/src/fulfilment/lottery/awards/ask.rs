@@ -15,11 +15,14 @@ use crate::orders::OrderStatus;
 use crate::products::Application;
 use crate::sps::events;
 use crate::sps::events::SpEvent;
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::{OrderedChange, PostingReason};
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 /// Command from an SP to award a prize for a bet (派奖). Runs in the serving province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -38,8 +41,14 @@ pub struct AskAward {
     pub prize: Money,
     /// The kind of account to credit.
     pub wanted: AccountKind,
-    /// The SP's user who requests the award, for the record.
-    pub by: String,
+}
+
+impl StaffCommand for AskAward {
+    fn case(&self, _: &State) -> Case {
+        Case { sp: Some(self.sp), ..Case::new(Act::AwardAsk, self.order) }
+            .customer(Some(self.msisdn))
+            .amount(self.prize)
+    }
 }
 
 /// Command to deposit into or withdraw from an SP's prize pool. Runs in the serving province.
@@ -51,8 +60,12 @@ pub struct FundPool {
     pub amount: Money,
     /// `true` for a withdrawal, `false` for a deposit.
     pub out: bool,
-    /// The user who ordered the transfer, for the record.
-    pub by: String,
+}
+
+impl StaffCommand for FundPool {
+    fn case(&self, _: &State) -> Case {
+        Case::of_sp(if self.out { Act::PoolOut } else { Act::PoolIn }, self.sp).amount(self.amount)
+    }
 }
 
 /// Deposits into or withdraws from an SP's prize pool.
@@ -60,10 +73,7 @@ pub struct FundPool {
 /// # Errors
 /// In this order: [`Refusal::AmountOutOfRange`], [`Refusal::SpNotFound`], [`Refusal::PoolTooSmall`] if a withdrawal
 /// exceeds the balance.
-pub(crate) fn fund_pool(
-    state: &mut State,
-    &FundPool { sp, amount, out, ref by }: &FundPool,
-) -> Result<Outcome, Refusal> {
+pub(crate) fn fund_pool(state: &mut State, &FundPool { sp, amount, out }: &FundPool) -> Result<Outcome, Refusal> {
     amount.check_request()?;
     state.sp(sp).ok_or(Refusal::SpNotFound)?;
     let pool = LedgerAccount::PrizePool(sp);
@@ -75,7 +85,7 @@ pub(crate) fn fund_pool(
 
     // All checks have passed; nothing below may fail.
     movement::post(state, PostingReason::PoolFunded(sp), debit, credit, amount);
-    state.entry.record_ordered(OrderedChange::PoolFunded(sp), by, "");
+    state.entry.record_ordered(OrderedChange::PoolFunded(sp), &state.entry.actor_name(), "");
     accounting::pool_funded(state, sp, if out { -amount } else { amount });
     Ok(Outcome::Pool { sp, balance: state.prize_pool(sp) })
 }
@@ -135,7 +145,7 @@ pub(crate) fn ask_award(state: &mut State, command: &AskAward) -> Result<Outcome
         tax,
         wanted: command.wanted,
         status: AwardStatus::AwaitingApproval,
-        asked_by: command.by.to_owned(),
+        asked_by: state.entry.actor_name(),
         decided_by: String::new(),
         at: state.now,
         index: state.index,
@@ -165,28 +175,34 @@ pub struct DecideAward {
     pub award: AwardId,
     /// `true` to approve, `false` to reject.
     pub approved: bool,
-    /// The checker; must differ from the requester.
-    pub by: String,
+}
+
+impl StaffCommand for DecideAward {
+    fn case(&self, state: &State) -> Case {
+        let customer = state.award(self.award).map(|award| award.msisdn);
+        Case::new(Act::AwardDecide, self.award).customer(customer).after(json!({ "approved": self.approved }))
+    }
 }
 
 /// Records the checker's decision on an award.
 ///
 /// # Errors
-/// In this order: [`Refusal::AwardNotFound`], [`Refusal::WrongAwardStatus`], [`Refusal::ApprovedByAsker`].
+/// In this order: [`Refusal::AwardNotFound`], [`Refusal::WrongAwardStatus`], [`Refusal::DecidedByMaker`].
 pub(crate) fn decide_award(
     state: &mut State,
-    &DecideAward { award: id, approved, ref by }: &DecideAward,
+    &DecideAward { award: id, approved }: &DecideAward,
 ) -> Result<Outcome, Refusal> {
     let award = state.award(id).ok_or(Refusal::AwardNotFound)?;
     if award.status != AwardStatus::AwaitingApproval {
         return Err(Refusal::WrongAwardStatus);
     }
-    if award.asked_by.eq_ignore_ascii_case(by) {
-        return Err(Refusal::ApprovedByAsker);
+    let by = state.entry.actor_name();
+    if award.asked_by == by {
+        return Err(Refusal::DecidedByMaker);
     }
 
     // All checks have passed; nothing below may fail.
-    by.clone_into(&mut state.lottery.awards.awards.get_mut(&id).expect("just found").decided_by);
+    state.lottery.awards.awards.get_mut(&id).expect("just found").decided_by = by;
     if approved {
         send_award(state, id);
     } else {

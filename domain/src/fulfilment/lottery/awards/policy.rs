@@ -2,6 +2,8 @@
 
 use crate::base::refusal::Refusal;
 use crate::fulfilment::lottery::awards::AwardPolicy;
+use crate::staff::Act;
+use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
@@ -16,4 +18,10 @@ pub(crate) fn set_award_policy(state: &mut State, policy: &AwardPolicy) -> Resul
     state.lottery.awards.policy = policy.clone();
     state.entry.digest.feed(policy);
     Ok(Outcome::Done)
+}
+
+impl StaffCommand for AwardPolicy {
+    fn case(&self, state: &State) -> Case {
+        Case::new(Act::PolicySet, "award-policy").before(state.award_policy()).after(self)
+    }
 }

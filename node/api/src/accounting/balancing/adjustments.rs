@@ -165,7 +165,7 @@ async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let decision =
         |id: &String| Ok(Decision { difference: field::id("difference_ids", id)?, way, note: note.clone(), sp });
     let decisions = ask.difference_ids.iter().map(decision).collect::<Result<_, Problem>>()?;
-    let verb = Verb::Adjust(Adjust { decisions, by: call.staff_name()? });
+    let verb = Verb::Adjust(Adjust { decisions });
     adjusted(&api, call.request(key, &ask), verb).await.map(made)
 }
 
@@ -227,8 +227,8 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 )]
 async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, adjustment, ask): (_, AdjustmentId, DecisionAsk) = (call.key()?, call.id()?, call.json()?);
-    let (approved, by) = (ask.approves()?, call.staff_name()?);
-    let verb = Verb::DecideAdjustment(DecideAdjustment { adjustment, approved, by });
+    let approved = ask.approves()?;
+    let verb = Verb::DecideAdjustment(DecideAdjustment { adjustment, approved });
     let (decided, reply) = adjusted(&api, call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
     let status = match (decided.id == adjustment, approved) {
         (true, true) | (false, false) => AdjustmentStatus::Posted,
@@ -259,7 +259,7 @@ struct ReversalAsk {
 )]
 async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, adjustment, ask): (_, AdjustmentId, ReversalAsk) = (call.key()?, call.id()?, call.json()?);
-    let (note, by) = (note(ask.note.as_deref())?, call.staff_name()?);
-    let verb = Verb::ReverseAdjustment(ReverseAdjustment { adjustment, note, by });
+    let note = note(ask.note.as_deref())?;
+    let verb = Verb::ReverseAdjustment(ReverseAdjustment { adjustment, note });
     adjusted(&api, call.request(key, &ask), verb).await.map(made).map_err(Problem::of_path)
 }

@@ -125,7 +125,7 @@ fn possible(state: &ProvinceState, lines: &[Line]) -> Vec<Decision> {
     responses((status = 200, description = "A result for each line", body = DifferenceFileResult)),
 )]
 async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let (key, by, _) = (call.key()?, call.staff_name()?, call.query(&[])?);
+    let (key, _) = (call.key()?, call.query(&[])?);
     call.media_type("text/csv")?;
     let content_type = call.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let (content_type, bytes) = (content_type.to_owned(), call.body.clone());
@@ -137,7 +137,7 @@ async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answer {
         let state = rows::newest(&api).await?;
         // Also when none is possible: they may have been made by this very request, and then the log says so.
         let decisions = possible(&state, lines);
-        let verb = Verb::Adjust(Adjust { decisions, by: by.clone() });
+        let verb = Verb::Adjust(Adjust { decisions });
         let made = match adjustments::adjusted(&api, call.request(key.of_line(part), &sha256), verb).await {
             Ok((row, reply)) => {
                 last = Some(reply);

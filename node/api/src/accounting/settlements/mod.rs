@@ -172,7 +172,6 @@ async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let verb = Verb::Settle(Settle {
         counterparty: field::id("counterparty", &ask.counterparty)?,
         upto_day: rows::day("upto_day", &ask.upto_day)?,
-        by: call.staff_name()?,
     });
     let (mut row, reply) = settled(&api, call.request(key, &ask), verb).await?;
     let waited = !std::mem::take(&mut row.decided_by).is_empty() || row.status == SettlementStatus::Drawn;
@@ -251,8 +250,8 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 )]
 async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, settlement, ask): (_, SettlementId, DecisionAsk) = (call.key()?, call.id()?, call.json()?);
-    let (approved, by) = (ask.approves()?, call.staff_name()?);
-    let verb = Verb::DecideSettlement(DecideSettlement { settlement, approved, by });
+    let approved = ask.approves()?;
+    let verb = Verb::DecideSettlement(DecideSettlement { settlement, approved });
     let (row, reply) = settled(&api, call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
     let status = if approved { SettlementStatus::Approved } else { SettlementStatus::Rejected };
     Ok(response::changed(StatusCode::OK, &SettlementBody::of(&call, &row).before_payout(status), &reply))

@@ -148,7 +148,6 @@ async fn instruct(State(api): State<ApiState>, call: ApiRequest) -> Answer {
             .format
             .as_deref()
             .map_or(Ok(PayoutFormat::Pain001), |word| field::choice("format", word, &FORMATS))?,
-        by: call.staff_name()?,
     });
     // Nothing is marked as sent by a node that could not write the file.
     api.pin_safe()?;
@@ -192,8 +191,8 @@ struct ResultAsk {
 async fn record(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, settlement, ask): (_, SettlementId, ResultAsk) = (call.key()?, call.id()?, call.json()?);
     let results = [SettlementStatus::Paid, SettlementStatus::Returned];
-    let (status, by) = (rows::word("result", &ask.result, &results, SettlementStatus::name)?, call.staff_name()?);
-    let verb = Verb::RecordPayout(RecordPayout { settlement, paid: status == SettlementStatus::Paid, by });
+    let status = rows::word("result", &ask.result, &results, SettlementStatus::name)?;
+    let verb = Verb::RecordPayout(RecordPayout { settlement, paid: status == SettlementStatus::Paid });
     let (row, reply) = super::settled(&api, call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
     Ok(response::changed(
         StatusCode::OK,

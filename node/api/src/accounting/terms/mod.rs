@@ -108,7 +108,7 @@ impl Terms {
     /// Decides the newest change of them that waits, or the one that the request names.
     async fn decide(self, api: &ApiState, call: &ApiRequest) -> Answer {
         let (key, ask) = (call.key()?, call.json::<ApprovalAsk>()?);
-        let (approved, by) = (checker::approves(&ask.decision)?, call.staff()?.actor);
+        let approved = checker::approves(&ask.decision)?;
         let named: Option<ActId> = ask.act_id.as_deref().map(|id| field::id("act_id", id)).transpose()?;
         let state = self.state(api).await?;
         let is_about = |row: &&AskedAct| Terms::changed_by(&row.verb()).is_some_and(|(terms, _)| terms == self);
@@ -117,7 +117,7 @@ impl Terms {
         // When none waits the log still answers: the request may be the one that decided it.
         let waiting = acts.iter().rfind(|row| row.status == ActStatus::Waiting);
         let act = waiting.or(acts.last()).ok_or_else(|| Problem::not_found(Refusal::ActNotFound))?;
-        let decision = DecideAct { act: act.id, by, approved, reason: String::new() };
+        let decision = DecideAct { act: act.id, approved, reason: String::new() };
         let reply = api.propose(call.request(key, &ask), Verb::DecideAct(Box::new(decision))).await?;
         let decided_at = |row: &AskedAct| match row.status {
             ActStatus::Done(_, at) if approved => Some(at),

@@ -105,7 +105,6 @@ pub(crate) async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answe
     call.key()?;
     let sp: SpId = call.id()?;
     call.query(&[])?;
-    let by = call.staff_name()?;
     call.media_type("text/csv")?;
     let known =
         api.context.replica.read_linearizable(|state| state.sp(sp).is_some()).await.map_err(RequestError::from)?;
@@ -123,25 +122,16 @@ pub(crate) async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let lines = rows.into_iter().map(|(at, row)| (at, row.map(|row| places.map(|place| row[place].to_owned()))));
     // A line is known again by its reference.
     let request = CallerRequest::without_id(call.caller.clone());
-    let done = futures::stream::iter(
-        lines.into_iter().map(|(at, line)| api.take_line(request.clone(), sp, by.clone(), at, line)),
-    )
-    .buffered(LINES_AT_ONCE)
-    .collect::<Vec<_>>()
-    .await;
+    let done = futures::stream::iter(lines.into_iter().map(|(at, line)| api.take_line(request.clone(), sp, at, line)))
+        .buffered(LINES_AT_ONCE)
+        .collect::<Vec<_>>()
+        .await;
     let taken = done.iter().filter(|line| line.award_id.is_some()).count();
     Ok(response::found(&FileBody { taken, refused: done.len() - taken, lines: done }))
 }
 
 impl ApiState {
-    async fn take_line(
-        &self,
-        request: CallerRequest,
-        sp: SpId,
-        by: String,
-        at: u64,
-        line: Result<FileLine, Problem>,
-    ) -> LineBody {
+    async fn take_line(&self, request: CallerRequest, sp: SpId, at: u64, line: Result<FileLine, Problem>) -> LineBody {
         let line = match line {
             Ok(line) => line,
             Err(problem) => {
@@ -150,7 +140,7 @@ impl ApiState {
             }
         };
         let mut body = LineBody::new(at, Some(line[0].clone()));
-        let verb = match understood(sp, by, &line) {
+        let verb = match understood(sp, &line) {
             Ok(verb) => verb,
             Err(problem) => {
                 body.refused = Some(problem.code());
@@ -185,7 +175,7 @@ impl ApiState {
     }
 }
 
-fn understood(sp: SpId, by: String, [reference, order, msisdn, prize, kind]: &FileLine) -> Result<Verb, Problem> {
+fn understood(sp: SpId, [reference, order, msisdn, prize, kind]: &FileLine) -> Result<Verb, Problem> {
     let reference = text::code("reference", reference)?;
     Ok(Verb::AskAward(command::AskAward {
         sp,
@@ -195,6 +185,5 @@ fn understood(sp: SpId, by: String, [reference, order, msisdn, prize, kind]: &Fi
         msisdn: field::msisdn("msisdn", msisdn)?,
         prize: amount("prize", prize)?,
         wanted: field::account_kind("account_kind", kind)?,
-        by,
     }))
 }

@@ -165,7 +165,6 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
         msisdn: field::msisdn("msisdn", ask.msisdn.as_str())?,
         prize: amount("prize", ask.prize.as_str())?,
         wanted: field::account_kind("account_kind", ask.account_kind.as_str())?,
-        by: call.staff_name()?,
     });
     api.check_province(sp.province())?;
     let reply = api.propose(call.request(key, &ask), verb).await?;
@@ -225,8 +224,7 @@ pub(crate) struct DecidedBody {
 pub(crate) async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, award): (_, AwardId) = (call.key()?, call.id()?);
     let ask: DecideAsk = call.json()?;
-    let by = call.staff_name()?;
-    let verb = Verb::DecideAward(command::DecideAward { award, approved: ask.approved, by });
+    let verb = Verb::DecideAward(command::DecideAward { award, approved: ask.approved });
     let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
     let body = DecidedBody { award_id: Shown(award), approved: ask.approved, log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))

@@ -62,8 +62,7 @@ pub(crate) async fn move_money(State(api): State<ApiState>, call: ApiRequest) ->
     let ask: MovePoolAsk<'_> = call.json()?;
     let amount = amount("amount", ask.amount.as_str())?;
     let out = field::choice("direction", ask.direction.as_str(), &[("in", false), ("out", true)])?;
-    let by = call.staff_name()?;
-    let verb = Verb::FundPool(command::FundPool { sp, amount, out, by });
+    let verb = Verb::FundPool(command::FundPool { sp, amount, out });
     let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
     let Outcome::Pool { balance, .. } = reply.outcome else { return Err(unexpected(&reply)) };
     let body = PoolBody { sp_id: Shown(sp), balance: Yuan(balance), log_index: reply.index };

@@ -135,7 +135,6 @@ struct Line {
 pub(crate) async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;
     let query = call.query(&["sp_id"])?;
-    let by = call.staff_name()?;
     let sp: Option<SpId> = query.get("sp_id").map(|sp| field::id("sp_id", sp)).transpose()?;
     call.media_type("text/csv")?;
     api.check_province(sp.and_then(IssuedId::province))?;
@@ -144,7 +143,7 @@ pub(crate) async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answe
         Some(own) => Whose::Only(own),
         None => sp.map_or(Whose::AsEachLineSays, Whose::Usually),
     };
-    take(api, &call, key, whose, &by).await
+    take(api, &call, key, whose).await
 }
 
 /// Owner of the products in a file.
@@ -168,9 +167,9 @@ impl Whose {
 }
 
 /// Takes a file whose sender is known.
-pub(crate) async fn take(api: ApiState, call: &ApiRequest, key: RequestKey, whose: Whose, by: &str) -> Answer {
+pub(crate) async fn take(api: ApiState, call: &ApiRequest, key: RequestKey, whose: Whose) -> Answer {
     let content_type = call.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    let mut lines = read(&csv_file::decode(content_type, &call.body)?, whose.beside(), by)?;
+    let mut lines = read(&csv_file::decode(content_type, &call.body)?, whose.beside())?;
     if let Whose::Only(own) = whose {
         for line in &mut lines {
             if line.ask.as_ref().is_ok_and(|ask| ask.terms.sp != own) {
@@ -187,7 +186,7 @@ pub(crate) async fn take(api: ApiState, call: &ApiRequest, key: RequestKey, whos
 }
 
 /// All lines of a file, each understood or not.
-fn read(text: &str, sp: Option<SpId>, by: &str) -> Result<Vec<Line>, Problem> {
+fn read(text: &str, sp: Option<SpId>) -> Result<Vec<Line>, Problem> {
     let nothing = || Problem::field(EdgeCode::InvalidText, "body", "the first line names the columns");
     let CsvFile { header, rows } = CsvFile::read(text, LINES_MAX).ok_or_else(nothing)?;
     let header = Header::read(&header, sp.is_some())?;
@@ -197,7 +196,7 @@ fn read(text: &str, sp: Option<SpId>, by: &str) -> Result<Vec<Line>, Problem> {
         if lines.len() == LINES_MAX {
             return Err(Problem::detailed(EdgeCode::BodyTooLarge, format!("at most {LINES_MAX} lines")));
         }
-        let mut line = understood(number, &header, row, sp, by);
+        let mut line = understood(number, &header, row, sp);
         if let Ok(UploadProduct { target: UploadTarget::Referenced(reference), terms, .. }) = &line.ask {
             // Which of the two was meant, nobody can know; what comes first is taken.
             let before = *first.entry((terms.sp, *reference)).or_insert(number);
@@ -211,7 +210,7 @@ fn read(text: &str, sp: Option<SpId>, by: &str) -> Result<Vec<Line>, Problem> {
     Ok(lines)
 }
 
-fn understood(number: u64, header: &Header, row: Result<StringRecord, Problem>, sp: Option<SpId>, by: &str) -> Line {
+fn understood(number: u64, header: &Header, row: Result<StringRecord, Problem>, sp: Option<SpId>) -> Line {
     let row = match row {
         Ok(row) => row,
         Err(problem) => return Line { number, reference: None, ask: Err(problem) },
@@ -240,7 +239,7 @@ fn understood(number: u64, header: &Header, row: Result<StringRecord, Problem>, 
             deadline.transpose()?,
         );
         let terms = ask.understand()?;
-        Ok(UploadProduct { target: UploadTarget::Referenced(reference), terms, by: by.to_owned() })
+        Ok(UploadProduct { target: UploadTarget::Referenced(reference), terms })
     };
     let ask = ask();
     Line { number, reference, ask }

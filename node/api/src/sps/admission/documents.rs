@@ -126,11 +126,8 @@ pub(crate) async fn renew(State(api): State<ApiState>, call: ApiRequest) -> Answ
     let (key, application): (_, SpApplicationId) = (call.key()?, call.id()?);
     let ask: RenewAsk<'_> = call.json()?;
     let document = Box::new(ask.document.understand()?);
-    let by = call.staff_name()?;
-    // The state machine fills in the checker at the approval.
-    let checked_by = String::new();
     let kind = document.kind.name();
-    let verb = Verb::RenewDocument(command::RenewDocument { application, document, by, checked_by });
+    let verb = Verb::RenewDocument(command::RenewDocument { application, document });
     let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
     let body = RenewedBody { application_id: Shown(application), kind, log_index: reply.index };
     Ok(response::changed(StatusCode::OK, &body, &reply))

@@ -193,7 +193,6 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
     };
     let documents = ask.documents.iter().map(DocumentWire::understand).collect::<Result<Vec<_>, _>>()?;
     let bank = text::text("settlement_bank", ask.settlement_bank.as_str(), text::NAME_CHARS_MAX)?;
-    let by = call.staff_name()?;
     let account = field::bank_account("settlement_account", ask.settlement_account.reveal())?;
     let safe = api.pin_safe()?;
     let number: SealedBankAccount = safe.seal_bank_account(&name, account, &*api.context.seams.random);
@@ -201,7 +200,7 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
     let content = safe.digest([name.as_str(), account]);
     let last_four = account[account.len() - 4..].to_owned();
     let account = SettlementAccount { bank, last_four, number };
-    let asked = AskAdmission { name, notice_url, contact, documents, account, by };
+    let asked = AskAdmission { name, notice_url, contact, documents, account };
     let request = call.request(key, &(&ask, content));
     let reply = api.propose(request, Verb::AskAdmission(Box::new(asked))).await?;
     let Outcome::SpApplication(id) = reply.outcome else { return Err(unexpected(&reply)) };

@@ -65,8 +65,7 @@ pub(crate) async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Ans
         (false, _, Some(reason)) => Verdict::Reject(reason),
         (false, _, None) => return Err(Problem::field(EdgeCode::MissingField, "reason", "required to reject")),
     };
-    let by = call.staff_name()?;
-    let verb = Verb::DecideAdmission(command::DecideAdmission { application, verdict, by });
+    let verb = Verb::DecideAdmission(command::DecideAdmission { application, verdict });
     let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
     let (status, sp_id) = match reply.outcome {
         Outcome::Sp(sp) => ("admitted", Some(Shown(sp))),

@@ -20,7 +20,6 @@ impl Shop {
             lines: amounts.len() as u64,
             sum: Money::fen(amounts.iter().sum::<u64>().try_into().unwrap()),
             balances: None,
-            by: String::new(),
         };
         self.trial
             .propose(Verb::TakeFile(Box::new(command::TakeFile { counterparty: Counterparty::Bank, day, file })))

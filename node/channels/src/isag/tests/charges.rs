@@ -92,17 +92,10 @@ async fn a_price_that_has_changed_does_not_change_what_was_asked() {
     let upload = mpss_domain::Verb::UploadProduct(command::UploadProduct {
         target: command::UploadTarget::Existing(shop.product),
         terms,
-        by: "uploader".into(),
     });
     shop.trial.propose(upload).await;
     let product = shop.product;
-    shop.trial
-        .propose(mpss_domain::Verb::ReviewProduct(command::ReviewProduct {
-            product,
-            rejected: None,
-            by: "reviewer".into(),
-        }))
-        .await;
+    shop.trial.propose(mpss_domain::Verb::ReviewProduct(command::ReviewProduct { product, rejected: None })).await;
     shop.trial.propose(mpss_domain::Verb::PublishProduct(command::PublishProduct { product })).await;
     shop.charges("R1", &charge).await.done("chargeAmount", &parlay_x());
     assert_eq!(shop.charges("R2", &charge).await.fault_line(), "SVC0007");

@@ -115,11 +115,11 @@ async fn a_receipt_finds_its_text_by_our_name_whatever_the_isag_calls_it() {
     let why = shop.trial.context.replica.read(|state| state.text(lost).unwrap().why.clone());
     assert_eq!(why.as_deref(), Some("DeliveryImpossible"));
     // Nobody asked any more; a receipt still corrects it, and is not taken for the one that is asked for now.
-    shop.trial.home.top_up_cash(shop.trial.request(), shop.account, Money::yuan(1), "a".into()).await.unwrap();
+    shop.trial.home.top_up_cash(shop.trial.request(), shop.account, Money::yuan(1)).await.unwrap();
     let (given_up, late) = shop.next_text();
     shop.say(given_up, PartNews::Asks { parts: 1 }).await;
     shop.say(given_up, PartNews::Unknown).await;
-    shop.trial.home.top_up_cash(shop.trial.request(), shop.account, Money::yuan(2), "a".into()).await.unwrap();
+    shop.trial.home.top_up_cash(shop.trial.request(), shop.account, Money::yuan(2)).await.unwrap();
     let (now, _) = shop.next_text();
     shop.say(now, PartNews::Asks { parts: 1 }).await;
     shop.receipt(&late, "DeliveredToTerminal").await.done("notifySmsDeliveryReceipt", &local_name);

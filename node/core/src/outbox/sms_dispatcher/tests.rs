@@ -369,7 +369,7 @@ async fn sms_to_one_recipient_are_sent_in_order() {
         };
         let account = fixture.node.context.replica.read(query).unwrap();
         let request = fixture.node.request();
-        fixture.node.home.top_up_cash(request, account, Money::yuan(1), "agent".into()).await.unwrap();
+        fixture.node.home.top_up_cash(request, account, Money::yuan(1)).await.unwrap();
     }
     let _actors = fixture.actors().await;
     let all = |state: &State| (state.texts_of(local(1)).count() == 6 && waiting(state) == 0).then_some(());
@@ -462,7 +462,7 @@ async fn without_deduplication_a_lost_response_waits_for_the_receipt() {
     let stored = mpss_domain::AccountSelector::Kind(mpss_domain::AccountKind::StoredValue);
     let account = fixture.node.context.replica.read(|state| state.select_account(local(1), stored).unwrap().id);
     let request = fixture.node.request();
-    fixture.node.home.top_up_cash(request, account, Money::yuan(1), "agent".into()).await.unwrap();
+    fixture.node.home.top_up_cash(request, account, Money::yuan(1)).await.unwrap();
     fixture.wait_for_status(1, SmsStatus::Sent).await;
     assert_eq!((fixture.smsc.accepted(), *fixture.smsc.submitted.lock()), (2, 2));
     // A message that never gets a receipt ends as unknown and is not submitted twice.
@@ -480,7 +480,7 @@ async fn unknown_receipt_does_not_complete_an_sms_awaiting_its_response() {
     fixture.wait_for_status(1, SmsStatus::Sent).await;
     let stored = mpss_domain::AccountSelector::Kind(mpss_domain::AccountKind::StoredValue);
     let account = fixture.node.context.replica.read(|state| state.select_account(local(1), stored).unwrap().id);
-    fixture.node.home.top_up_cash(fixture.node.request(), account, Money::yuan(1), "agent".into()).await.unwrap();
+    fixture.node.home.top_up_cash(fixture.node.request(), account, Money::yuan(1)).await.unwrap();
     eventually("the second SMS is submitted", || *fixture.smsc.submitted.lock() == 2).await;
 
     // The unknown receipt could be the second message's. The known one after it proves that both were examined.

@@ -100,7 +100,7 @@ async fn put_on_sale(stage: &mut Stage<'_>, offer: &Offer) -> Result<Option<Prod
     if offer.scope == "local" && offer.sp == "lotto" {
         let body = json!({ "decision": "approve" });
         let answer = stage.caller.with_token("dev-reviewer").post(&doors, &review, &body).await?;
-        stage.refused(offer.sp_name, "reviews its own upload", "reviewed_by_uploader", &answer);
+        stage.refused(offer.sp_name, "reviews its own upload", "decided_by_maker", &answer);
     }
     let steps = [
         (review, json!({ "decision": "approve" }), "is reviewed"),
