@@ -20,7 +20,7 @@ use super::NoAnswer;
 use super::notice_signing::NoticeSigning;
 
 /// Type of a notification.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum NoticeKind {
     /// The order is paid and should be delivered.
@@ -98,7 +98,7 @@ pub struct Answer {
 }
 
 /// A query for a bill.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BillQuery {
     /// Id of the SP that issued the bill.
     pub sp_id: String,
@@ -109,7 +109,7 @@ pub struct BillQuery {
 }
 
 /// Status of a bill at its SP.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum BillStatus {
     /// Unpaid.
@@ -121,22 +121,22 @@ pub enum BillStatus {
 }
 
 /// An SP's response to a bill query.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BillAnswer {
     /// Status of the bill.
     pub status: BillStatus,
     /// Amount due in yuan, with two decimals.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub amount: Option<String>,
     /// Customer name for display, masked as the SP sees fit.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub payer: Option<String>,
     /// Billing period, in the SP's format.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub period: Option<String>,
     /// The SP's customer number, stable across bills. A subscriber who has paid one bill of this customer with the
     /// password can pay the next without it.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub customer: Option<String>,
 }
 

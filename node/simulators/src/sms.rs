@@ -1,6 +1,7 @@
-//! Simulated SMSC. It stores SMS by recipient, deduplicates them by `message_id`, and can refuse, delay or lose its
-//! responses. If configured with a node, it also delivers signed inbound SMS (`POST /simulator/sms/{msisdn}/words`),
-//! optionally with duplicates.
+//! Simulated SMSC. [`SmsSimulator`] is its batch interface, over HTTP or in process: it stores SMS by recipient,
+//! deduplicates them by `message_id`, and can refuse, delay or lose its responses. If configured with a node, it also
+//! delivers signed inbound SMS (`POST /simulator/sms/{msisdn}/words`), optionally with duplicates. [`SmscAccount`] is
+//! its interface with delivery receipts.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,6 +13,9 @@ use axum::http::header::LOCATION;
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Form, Json, Router};
+use mpss_gateways::NoAnswer;
+use mpss_gateways::smsc::{self, SmsGateway};
+use mpss_runtime::BoxFuture;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -19,6 +23,10 @@ use tokio::sync::{Notify, mpsc};
 
 use super::nodes::{Heard, Nodes};
 use super::remembered::Remembered;
+
+mod account;
+
+pub use account::{AccountState, Message, SmscAccount, SubmitFault};
 
 /// Maximum number of message ids kept for deduplication.
 const MESSAGES_MAX: usize = 1_000_000;
@@ -60,6 +68,10 @@ pub enum Mode {
     LosesAnswers,
     /// Accepts every SMS and responds after `delay_ms`.
     Slow,
+    /// Accepts every other SMS of a request.
+    Partial,
+    /// Panics, which closes the connection or, in process, ends the caller's task.
+    Crashes,
 }
 
 /// Behaviour of a simulated SMSC.
@@ -85,6 +97,12 @@ pub struct Text {
     /// Language: `zh` or `en`.
     #[serde(default)]
     pub language: String,
+}
+
+impl From<smsc::Text> for Text {
+    fn from(smsc::Text { message_id, to, text, language }: smsc::Text) -> Self {
+        Self { message_id, to, text, language: language.to_owned() }
+    }
 }
 
 /// The SMS sent to one number.
@@ -221,6 +239,54 @@ impl SmsSimulator {
         self.smsc.lock().totals
     }
 
+    /// Returns `true` if an SMS with this id was accepted.
+    #[must_use]
+    pub fn has(&self, message_id: &str) -> bool {
+        self.smsc.lock().message_ids.get(message_id).is_some()
+    }
+
+    /// Returns the texts of the latest SMS to `msisdn`, oldest first.
+    #[must_use]
+    pub fn texts_to(&self, msisdn: &str) -> Vec<String> {
+        let smsc = self.smsc.lock();
+        smsc.inboxes.get(msisdn).into_iter().flat_map(|inbox| &inbox.texts).map(|sms| sms.text.clone()).collect()
+    }
+
+    /// Accepts `messages` regardless of the mode and returns their ids.
+    pub fn accept(&self, messages: Vec<Text>) -> Vec<String> {
+        let ids = messages.iter().map(|message| message.message_id.clone()).collect();
+        self.smsc.lock().accept(messages);
+        self.arrived.notify_waiters();
+        ids
+    }
+
+    /// Handles a submission according to the mode. Returns the accepted ids or an error status.
+    async fn submit(&self, messages: Vec<Text>) -> Result<Vec<String>, StatusCode> {
+        let Behaviour { mode, delay_ms } = {
+            let mut smsc = self.smsc.lock();
+            smsc.totals.requests += 1;
+            smsc.behaviour
+        };
+        match mode {
+            Mode::Accepts => Ok(self.accept(messages)),
+            Mode::Partial => Ok(self.accept(messages.into_iter().step_by(2).collect())),
+            Mode::Slow => {
+                let ids = self.accept(messages);
+                tokio::time::sleep(Duration::from_millis(delay_ms.min(DELAY_MS_MAX))).await;
+                Ok(ids)
+            }
+            Mode::LosesAnswers => {
+                self.accept(messages);
+                Err(StatusCode::INTERNAL_SERVER_ERROR)
+            }
+            Mode::Refuses => {
+                self.smsc.lock().totals.refused += messages.len() as u64;
+                Err(StatusCode::SERVICE_UNAVAILABLE)
+            }
+            Mode::Crashes => panic!("injected crash of the SMSC"),
+        }
+    }
+
     /// Returns the submission endpoint and the test control endpoints.
     pub fn router(&self) -> Router {
         Router::new()
@@ -231,6 +297,13 @@ impl SmsSimulator {
             .route("/simulator/sms/{msisdn}/handset", get(show_handset).post(send_from_handset))
             .layer(axum::extract::DefaultBodyLimit::max(BODY_BYTES_MAX))
             .with_state(self.clone())
+    }
+}
+
+impl SmsGateway for SmsSimulator {
+    fn send(&self, texts: Vec<smsc::Text>) -> BoxFuture<'_, Result<Vec<String>, NoAnswer>> {
+        let messages = texts.into_iter().map(Text::from).collect();
+        Box::pin(async move { self.submit(messages).await.map_err(|status| NoAnswer::Status(status.as_u16())) })
     }
 }
 
@@ -263,25 +336,7 @@ impl Smsc {
 }
 
 async fn submit(State(simulator): State<SmsSimulator>, Json(request): Json<Messages>) -> Response {
-    let ids: Vec<_> = request.messages.iter().map(|message| message.message_id.clone()).collect();
-    let behaviour = {
-        let mut smsc = simulator.smsc.lock();
-        smsc.totals.requests += 1;
-        if smsc.behaviour.mode == Mode::Refuses {
-            smsc.totals.refused += ids.len() as u64;
-        } else {
-            smsc.accept(request.messages);
-            simulator.arrived.notify_waiters();
-        }
-        smsc.behaviour
-    };
-    match behaviour.mode {
-        Mode::Refuses => return StatusCode::SERVICE_UNAVAILABLE.into_response(),
-        Mode::LosesAnswers => return StatusCode::INTERNAL_SERVER_ERROR.into_response(),
-        Mode::Slow => tokio::time::sleep(Duration::from_millis(behaviour.delay_ms.min(DELAY_MS_MAX))).await,
-        Mode::Accepts => {}
-    }
-    Json(json!({ "accepted": ids })).into_response()
+    simulator.submit(request.messages).await.map(|ids| Json(json!({ "accepted": ids }))).into_response()
 }
 
 async fn set_behaviour(State(simulator): State<SmsSimulator>, Json(behaviour): Json<Behaviour>) -> Json<Behaviour> {

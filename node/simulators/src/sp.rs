@@ -1,4 +1,4 @@
-//! Simulator for any number of service providers (SPs).
+//! Simulator for any number of service providers (SPs), reached with JSON over HTTP, with SOAP, or in process.
 //!
 //! An SP is created by its first webhook and accepts orders by default. A duplicate webhook (same `notice_id`) gets a
 //! response but is executed only once; executions and requests are counted separately.
@@ -20,7 +20,9 @@ use axum::http::{HeaderMap, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post, put};
 use axum::{Json, Router};
-use mpss_runtime::Clock;
+use mpss_gateways::NoAnswer;
+use mpss_gateways::sp::{self as wire, BillAnswer, BillQuery, BillStatus, NoticeKind, SpGateway};
+use mpss_runtime::{BoxFuture, Clock};
 use mpss_secrets::message_signature::Signer;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -47,6 +49,15 @@ const SPS_MAX: usize = 10_000;
 const DELAY_MS_MAX: u64 = 600_000;
 /// Maximum size of a request body, in bytes.
 const BODY_BYTES_MAX: usize = 8 << 20;
+/// Response body in garbage mode.
+const GARBAGE: &str = "{\"answers\": [}\u{0}garbage";
+
+/// Returns the amount due on bill `number` in fen, or `None` if there is no such bill.
+#[must_use]
+pub fn amount_due(number: &str) -> Option<u32> {
+    let digits = number.len() - number.trim_end_matches(|c: char| c.is_ascii_digit()).len();
+    number[number.len() - digits.min(BILL_DIGITS)..].parse().ok().filter(|fen| *fen > 0)
+}
 
 /// How an SP responds to a delivery webhook.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,8 +72,10 @@ pub enum Mode {
     Silent,
     /// Accepts after `delay_ms`.
     Slow,
-    /// Accepts, lists each result twice, and adds one for an unknown order.
+    /// Accepts, then lists an unknown order, then lists the order again as refused.
     Duplicates,
+    /// Accepts every other order of a request and ignores the rest.
+    Partial,
     /// Responds with 200 and a malformed body.
     Garbage,
 }
@@ -84,6 +97,12 @@ pub struct Behaviour {
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
 const fn is_zero(value: &u64) -> bool {
     *value == 0
+}
+
+impl From<Mode> for Behaviour {
+    fn from(mode: Mode) -> Self {
+        Self { mode, ..Self::default() }
+    }
 }
 
 impl Behaviour {
@@ -154,6 +173,10 @@ pub struct SpSimulator {
     sps: Arc<Mutex<BTreeMap<String, Sp>>>,
     /// Verifies webhooks once the platform's keys are set.
     checks: Arc<Mutex<Option<Arc<Checks>>>>,
+    /// Fixed responses to bill queries, by bill number, which override the rule for amounts due.
+    pub bills: Arc<Mutex<BTreeMap<String, BillAnswer>>>,
+    /// The webhook requests received in process, oldest first.
+    pub batches: Arc<Mutex<Vec<Vec<wire::Notice>>>>,
 }
 
 impl std::fmt::Debug for SpSimulator {
@@ -183,14 +206,46 @@ impl SpSimulator {
     }
 
     /// Sets an SP's behaviour.
-    pub fn behave(&self, sp: &str, behaviour: Behaviour) {
-        self.with_sp(sp, |sp| sp.behaviour = behaviour);
+    pub fn behave(&self, sp: &str, behaviour: impl Into<Behaviour>) {
+        self.with_sp(sp, |sp| sp.behaviour = behaviour.into());
     }
 
     /// Returns an SP's record of one order.
     #[must_use]
     pub fn order(&self, sp: &str, order: &str) -> Option<OrderSeen> {
         self.sps.lock().get(sp)?.orders.get(order).cloned()
+    }
+
+    /// Returns the order that has paid an SP's bill.
+    #[must_use]
+    pub fn bill_paid_by(&self, sp: &str, number: &str) -> Option<String> {
+        self.sps.lock().get(sp)?.bills.get(number)?.clone()
+    }
+
+    /// Returns the number of webhooks that all SPs have received, and how many of them were duplicates.
+    #[must_use]
+    pub fn webhook_counts(&self) -> (u64, u64) {
+        self.sps.lock().values().fold((0, 0), |(all, repeated), sp| (all + sp.notices, repeated + sp.repetitions))
+    }
+
+    /// Executes webhooks at `sp` and returns its results at once, whatever its latency.
+    pub fn execute(&self, sp: &str, notices: &[wire::Notice]) -> Vec<wire::Answer> {
+        self.take(sp, &Vec::from_iter(notices.iter().map(Notice::from))).results()
+    }
+
+    /// Returns the status of a bill at `sp`, whatever its mode.
+    #[must_use]
+    pub fn bill_status(&self, sp: &str, number: &str) -> BillAnswer {
+        if let Some(fixed) = self.bills.lock().get(number) {
+            return fixed.clone();
+        }
+        let Some(fen) = amount_due(number) else { return BillAnswer::UNKNOWN };
+        let bill = BillAnswer { customer: number.split('-').next().map(str::to_owned), ..BillAnswer::UNKNOWN };
+        if self.bill_paid_by(sp, number).is_some() {
+            return BillAnswer { status: BillStatus::Paid, ..bill };
+        }
+        let amount = Some(mpss_formats::amount::yuan(fen));
+        BillAnswer { status: BillStatus::Due, amount, payer: Some("李*".to_owned()), ..bill }
     }
 
     /// Returns the webhook endpoints and the test control endpoints.
@@ -213,6 +268,10 @@ impl SpSimulator {
         self.with_sp(name, |sp| sp.take(name, notices, &mut self.book.lock()))
     }
 
+    fn mode(&self, name: &str, product: &str) -> Mode {
+        self.with_sp(name, |sp| sp.behaviour.mode_for(product))
+    }
+
     fn with_sp<R>(&self, name: &str, action: impl FnOnce(&mut Sp) -> R) -> R {
         let mut sps = self.sps.lock();
         if sps.len() >= SPS_MAX && !sps.contains_key(name) {
@@ -220,6 +279,39 @@ impl SpSimulator {
             sps.pop_first();
         }
         action(sps.entry(name.to_owned()).or_default())
+    }
+}
+
+/// The in-process transport: the SP at `http://{name}` is the SP called `name`.
+impl SpGateway for SpSimulator {
+    fn notify<'a>(
+        &'a self,
+        url: &'a str,
+        notices: Vec<wire::Notice>,
+    ) -> BoxFuture<'a, Result<Vec<wire::Answer>, NoAnswer>> {
+        Box::pin(async move {
+            let plan = self.take(url.trim_start_matches("http://"), &Vec::from_iter(notices.iter().map(Notice::from)));
+            self.batches.lock().push(notices);
+            if plan.garbage {
+                return serde_json::from_str(GARBAGE).map_err(NoAnswer::Garbage);
+            }
+            if plan.answers.is_empty() {
+                return std::future::pending().await;
+            }
+            plan.delay().await;
+            Ok(plan.results())
+        })
+    }
+
+    fn bill<'a>(&'a self, url: &'a str, query: BillQuery) -> BoxFuture<'a, Result<BillAnswer, NoAnswer>> {
+        let name = url.trim_start_matches("http://");
+        Box::pin(async move {
+            match self.mode(name, &query.product_id) {
+                Mode::Silent => std::future::pending().await,
+                Mode::Garbage => serde_json::from_str(GARBAGE).map_err(NoAnswer::Garbage),
+                _ => Ok(self.bill_status(name, &query.bill_number)),
+            }
+        })
     }
 }
 
@@ -231,12 +323,7 @@ enum WebhookBody {
     Bill { bill_query: BillQuery },
 }
 
-#[derive(Debug, Clone, Deserialize)]
-struct BillQuery {
-    product_id: String,
-    bill_number: String,
-}
-
+/// The fields of a webhook that an SP acts on.
 #[derive(Debug, Clone, Deserialize)]
 struct Notice {
     notice_id: String,
@@ -253,11 +340,11 @@ struct Notice {
     bill_number: Option<String>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "snake_case")]
-enum NoticeKind {
-    Deliver,
-    Cancel,
+impl From<&wire::Notice> for Notice {
+    fn from(notice: &wire::Notice) -> Self {
+        let wire::Notice { notice_id, kind, order_id, sp_id, amount, product_id, bill_number, .. } = notice.clone();
+        Self { notice_id, kind, order_id, sp_id, amount, product_id, bill_number }
+    }
 }
 
 #[derive(Debug, Clone, Serialize)]
@@ -276,12 +363,25 @@ struct Plan {
     garbage: bool,
 }
 
+impl Plan {
+    fn results(self) -> Vec<wire::Answer> {
+        let result = |Answer { order_id, result, .. }| wire::Answer { order_id, result: result.to_owned() };
+        self.answers.into_iter().map(result).collect()
+    }
+
+    async fn delay(&self) {
+        if self.delay_ms > 0 {
+            tokio::time::sleep(Duration::from_millis(self.delay_ms.min(DELAY_MS_MAX))).await;
+        }
+    }
+}
+
 impl Sp {
     /// Records the webhooks, executes each at most once, and plans the response.
     fn take(&mut self, name: &str, notices: &[Notice], books: &mut SpBooks) -> Plan {
         self.requests += 1;
         let mut plan = Plan::default();
-        for notice in notices {
+        for (index, notice) in notices.iter().enumerate() {
             self.notices += 1;
             books.meet(name, notice);
             let first_time = self.notice_ids.note(&notice.notice_id);
@@ -294,23 +394,25 @@ impl Sp {
             }
             match mode {
                 Mode::Silent => continue,
+                Mode::Partial if index % 2 == 1 => continue,
                 Mode::Garbage => {
                     plan.garbage = true;
                     continue;
                 }
                 Mode::Slow => plan.delay_ms = self.behaviour.delay_ms,
-                Mode::Accepts | Mode::Refuses | Mode::Duplicates => {}
+                Mode::Accepts | Mode::Refuses | Mode::Duplicates | Mode::Partial => {}
             }
             let payer = notice.bill_number.as_ref().map(|number| self.bills.entry(number, || None));
             // A bill that another order has paid cannot be paid again.
             let already_paid =
                 payer.as_ref().is_some_and(|payer| payer.as_ref().is_some_and(|by| *by != notice.order_id));
-            let refuses = (mode == Mode::Refuses || already_paid) && notice.kind == NoticeKind::Deliver;
+            // A delivery webhook that arrives after the cancellation does not deliver the order.
+            let refuses =
+                (mode == Mode::Refuses || already_paid || record.cancelled) && notice.kind == NoticeKind::Deliver;
             record.bill_number.clone_from(&notice.bill_number);
             match notice.kind {
                 NoticeKind::Deliver if refuses => self.refused += u64::from(first_time),
-                // A delivery webhook that arrives after the cancellation does not deliver the order.
-                NoticeKind::Deliver if record.delivered == 0 && !record.cancelled => {
+                NoticeKind::Deliver if record.delivered == 0 => {
                     record.delivered += 1;
                     self.delivered += 1;
                     books.book(name, "sale", notice);
@@ -335,36 +437,14 @@ impl Sp {
                 result: if refuses { "refused" } else { "accepted" },
                 reason: refuses.then_some(if already_paid { "paid already" } else { "not available" }),
             };
-            if mode == Mode::Duplicates {
-                plan.answers.push(answer.clone());
-                plan.answers.push(Answer {
-                    order_id: "O20200101000000000-00-00000".into(),
-                    result: "accepted",
-                    reason: None,
-                });
-            }
             plan.answers.push(answer);
+            if mode == Mode::Duplicates {
+                let extra =
+                    [("O20200101000000000-44-00000".to_owned(), "accepted"), (notice.order_id.clone(), "refused")];
+                plan.answers.extend(extra.map(|(order_id, result)| Answer { order_id, result, reason: None }));
+            }
         }
         plan
-    }
-
-    /// Returns the response to a bill query, or `None` in silent or garbage mode.
-    fn bill(&self, query: &BillQuery) -> Option<serde_json::Value> {
-        if matches!(self.behaviour.mode_for(&query.product_id), Mode::Silent | Mode::Garbage) {
-            return None;
-        }
-        let number = query.bill_number.as_str();
-        let digits = number.len() - number.trim_end_matches(|c: char| c.is_ascii_digit()).len();
-        let due: u64 = number[number.len() - digits.min(BILL_DIGITS)..].parse().unwrap_or(0);
-        let paid = self.bills.get(number).is_some_and(Option::is_some);
-        Some(match due {
-            0 => json!({ "status": "unknown" }),
-            _ if paid => json!({ "status": "paid" }),
-            fen => json!({
-                "status": "due", "amount": mpss_formats::amount::yuan(fen), "payer": "李*",
-                "customer": number.split('-').next(),
-            }),
-        })
     }
 
     fn shown(&self, name: &str, orders_limit: usize) -> serde_json::Value {
@@ -396,17 +476,22 @@ async fn take_notices(
     let notices = match webhook {
         WebhookBody::Notices { notices } => notices,
         WebhookBody::Bill { bill_query } => {
-            return match simulator.with_sp(&name, |sp| sp.bill(&bill_query)) {
-                Some(bill) => Json(json!({ "bill": bill })).into_response(),
-                None => silence().await,
+            return match simulator.mode(&name, &bill_query.product_id) {
+                Mode::Silent => silence().await,
+                Mode::Garbage => garbage(),
+                _ => Json(json!({ "bill": simulator.bill_status(&name, &bill_query.bill_number) })).into_response(),
             };
         }
     };
     let plan = simulator.take(&name, &notices);
     if plan.garbage {
-        return ([(header::CONTENT_TYPE, "application/json")], "{\"answers\": [}\u{0}garbage").into_response();
+        return garbage();
     }
     answered(&plan, notices.len(), || Json(json!({ "answers": plan.answers })).into_response()).await
+}
+
+fn garbage() -> Response {
+    ([(header::CONTENT_TYPE, "application/json")], GARBAGE).into_response()
 }
 
 /// Responds to a request with `notices` webhooks as planned: immediately, late or never.
@@ -414,9 +499,7 @@ async fn answered(plan: &Plan, notices: usize, answer: impl FnOnce() -> Response
     if plan.answers.is_empty() && notices > 0 && !plan.garbage {
         return silence().await;
     }
-    if plan.delay_ms > 0 {
-        tokio::time::sleep(Duration::from_millis(plan.delay_ms.min(DELAY_MS_MAX))).await;
-    }
+    plan.delay().await;
     answer()
 }
 

@@ -36,16 +36,15 @@ use mpss_runtime::Seams;
 use mpss_runtime::real::{FileDisk, TcpTransport, TokioSpawner};
 use mpss_runtime::testing::{SingleThreadSpawner, TestRandom, VirtualClock};
 use mpss_secrets::password::PaymentPassword;
+use mpss_simulators::sms::SmsSimulator;
+use mpss_simulators::sp::SpSimulator;
 use parking_lot::Mutex;
 
 mod peers;
 pub mod proposals;
-mod smsc;
-mod sps;
 
+pub use mpss_simulators::sp::Mode as SpMode;
 pub use peers::{FakeHome, Manner, Sealing};
-pub use smsc::{Centre, FakeSmsc};
-pub use sps::{FakeSps, SpManner};
 
 /// Timeout of what a test waits for.
 const PATIENCE: Duration = Duration::from_secs(20);
@@ -76,7 +75,7 @@ pub fn password(digits: &str) -> PaymentPassword {
 pub const RIGHT: &str = "739164";
 
 /// Everything outside is in this process.
-fn outside(peers: &Arc<FakeHome>, smsc: &Arc<FakeSmsc>, sps: &Arc<FakeSps>) -> Outside {
+fn outside(peers: &Arc<FakeHome>, smsc: &Arc<SmsSimulator>, sps: &Arc<SpSimulator>) -> Outside {
     Outside {
         certificates: None,
         peers: peers.clone(),
@@ -117,8 +116,8 @@ pub struct Trial {
     pub home: Home,
     pub serving: Serving,
     pub peers: Arc<FakeHome>,
-    pub smsc: Arc<FakeSmsc>,
-    pub sps: Arc<FakeSps>,
+    pub smsc: Arc<SmsSimulator>,
+    pub sps: Arc<SpSimulator>,
     pub folder: tempfile::TempDir,
     spawner: Arc<TokioSpawner>,
     next_key: Mutex<u128>,
@@ -149,7 +148,7 @@ impl Trial {
         };
         let cold_policy = settings.history.cold_policy();
         let (peers, smsc, sps) =
-            (Arc::new(FakeHome::default()), Arc::new(FakeSmsc::default()), Arc::new(FakeSps::default()));
+            (Arc::new(FakeHome::default()), Arc::new(SmsSimulator::default()), Arc::new(SpSimulator::default()));
         let commands = Arc::new(CommandCount::default());
         let outside = Outside { observer: Some(commands.clone()), ..outside(&peers, &smsc, &sps) };
         let fatal = Arc::new(|why: String| panic!("the replica must not go on: {why}"));

@@ -34,7 +34,7 @@ const MAY_USE: &[(&str, &str)] = &[
     ("gateways", "domain runtime config secrets"),
     ("simulators", "domain runtime secrets api-types gateways formats"),
     ("core", "domain runtime config routing cluster secrets gateways formats"),
-    ("test-province", "domain runtime config routing cluster secrets gateways core"),
+    ("test-province", "domain runtime config routing cluster secrets gateways simulators core"),
     ("http", "domain runtime config routing secrets api-types formats core"),
     ("channels", "domain runtime config routing cluster secrets api-types gateways formats core http"),
     ("api", "domain runtime config routing cluster secrets api-types gateways formats core http channels"),

@@ -1,7 +1,7 @@
 //! Bills through the public API: asked at their SP, paid to the fen, once.
 
 use mpss_gateways::sp::{BillAnswer, BillStatus};
-use mpss_test_province::SpManner;
+use mpss_test_province::SpMode;
 
 use super::*;
 
@@ -51,6 +51,7 @@ async fn a_bill_is_shown_and_paid_to_the_fen() {
     let account = shop.account(1, 100).await;
     shop.account(2, 100).await;
     let product = shop.grid().await;
+    shop.bill_is(BillAnswer::UNKNOWN);
     assert_eq!(shop.standing(&product).await["status"], "unknown");
     shop.post("/v1/orders", "p0", paying(1, &product, BILL, "86.50")).await.problem(422, "bill_not_found");
 
@@ -90,7 +91,7 @@ async fn a_bill_is_shown_and_paid_to_the_fen() {
     shop.bill_is(BillAnswer { status: BillStatus::Paid, amount: None, payer: None, period: None, customer: None });
     let again = shop.ask(made()).await.is(201);
     assert_eq!((again.header("idempotent-replayed"), &again.bytes), (Some("true"), &first.bytes));
-    shop.trial.sps.behave("grid", SpManner::Silent);
+    shop.trial.sps.behave("grid", SpMode::Silent);
     shop.ask(made()).await.is(201);
     let half = json!({"amount": "40.00", "reason": "half"});
     shop.post(&format!("/v1/orders/{id}/refunds"), "half", half).await.problem(422, "whole_pieces_only");
@@ -108,9 +109,9 @@ async fn what_an_sp_says_wrong_or_not_at_all_moves_nothing() {
     }
     shop.bill_is(BillAnswer { status: BillStatus::Due, amount: None, payer: None, period: None, customer: None });
     shop.post("/v1/orders", "pay", paying(1, &product, BILL, "86.50")).await.problem(503, "unavailable");
-    shop.trial.sps.behave("grid", SpManner::Garbage);
+    shop.trial.sps.behave("grid", SpMode::Garbage);
     shop.post("/v1/orders", "pay", paying(1, &product, BILL, "86.50")).await.problem(503, "unavailable");
-    shop.trial.sps.behave("grid", SpManner::Accepts);
+    shop.trial.sps.behave("grid", SpMode::Accepts);
     shop.bill_is(BillAnswer { status: BillStatus::Paid, amount: None, payer: None, period: None, customer: None });
     shop.post("/v1/orders", "pay", paying(1, &product, BILL, "86.50")).await.problem(422, "bill_paid");
 

@@ -6,8 +6,9 @@ use std::collections::BTreeMap;
 
 use mpss_domain::{Effect, EffectId, Money, OrderId, OrderStatus, Outcome, ProductId, Scope, State};
 use mpss_gateways::sp::NoticeKind;
+use mpss_simulators::sms::{Behaviour, Mode};
 
-use crate::test_province::{Centre, RIGHT, SpManner, Trial, eventually, local, purchase};
+use crate::test_province::{RIGHT, SpMode, Trial, eventually, local, purchase};
 
 fn rows(state: &State, is: fn(&Effect) -> bool) -> usize {
     state.effects_from(EffectId(0)).filter(|row| is(&row.effect)).count()
@@ -33,11 +34,12 @@ async fn queue_twenty_sms(node: &Trial) {
 async fn every_sms_is_sent_once_in_order_and_in_batches() {
     let node = Trial::start().await;
     queue_twenty_sms(&node).await;
+    let mut received = node.smsc.listen();
     let _actors = node.actors().await;
     wait_until_all_sms_sent(&node).await;
-    let sent = node.smsc.texts.lock().clone();
-    assert_eq!(sent.len(), 20);
-    assert!(*node.smsc.tries.lock() <= 6, "four at a time");
+    let sent = Vec::from_iter(std::iter::from_fn(|| received.try_recv().ok()));
+    assert_eq!((sent.len(), node.smsc.totals().repetitions), (20, 0));
+    assert!(node.smsc.totals().requests <= 6, "four at a time");
     let numbers: Vec<u64> =
         sent.iter().map(|text| text.message_id.strip_prefix("44-").unwrap().parse().unwrap()).collect();
     assert!(numbers.windows(2).all(|pair| pair[0] < pair[1]), "{numbers:?}");
@@ -48,34 +50,31 @@ async fn every_sms_is_sent_once_in_order_and_in_batches() {
 async fn sms_is_acknowledged_only_after_the_smsc_accepts_it() {
     let node = Trial::start().await;
     queue_twenty_sms(&node).await;
-    *node.smsc.manner.lock() = Centre::Down;
+    node.smsc.behave(Behaviour { mode: Mode::Refuses, delay_ms: 0 });
     let actors = node.actors().await;
-    eventually("the batch is retried", || *node.smsc.tries.lock() >= 3).await;
+    eventually("the batch is retried", || node.smsc.totals().requests >= 3).await;
     assert_eq!(node.context.replica.read(texts), 20);
-    *node.smsc.manner.lock() = Centre::LosesAnswers;
-    eventually("messages arrived, but the responses were lost", || node.smsc.texts.lock().len() >= 8).await;
+    node.smsc.behave(Behaviour { mode: Mode::LosesAnswers, delay_ms: 0 });
+    let arrived = || node.smsc.totals().texts + node.smsc.totals().repetitions;
+    eventually("messages arrived, but the responses were lost", || arrived() >= 8).await;
     assert_eq!(node.context.replica.read(texts), 20, "nothing is acknowledged without a response");
     actors.kill();
-    *node.smsc.manner.lock() = Centre::Half;
+    node.smsc.behave(Behaviour { mode: Mode::Partial, delay_ms: 0 });
     let _successors = node.actors().await;
     wait_until_all_sms_sent(&node).await;
-    let mut by_id: BTreeMap<String, usize> = BTreeMap::new();
-    for text in node.smsc.texts.lock().iter() {
-        *by_id.entry(text.message_id.clone()).or_default() += 1;
-    }
-    assert_eq!(by_id.len(), 20, "each came at least once, always under the same id");
+    assert_eq!(node.smsc.totals().texts, 20, "each came at least once, always under the same id");
 }
 
 #[tokio::test(start_paused = true)]
 async fn gateway_panic_loses_no_sms() {
     let node = Trial::start().await;
     queue_twenty_sms(&node).await;
-    *node.smsc.manner.lock() = Centre::Panics;
+    node.smsc.behave(Behaviour { mode: Mode::Crashes, delay_ms: 0 });
     let _actors = node.actors().await;
-    eventually("the gateway panicked twice", || *node.smsc.tries.lock() >= 2).await;
-    *node.smsc.manner.lock() = Centre::Accepts;
+    eventually("the gateway panicked twice", || node.smsc.totals().requests >= 2).await;
+    node.smsc.behave(Behaviour { mode: Mode::Accepts, delay_ms: 0 });
     wait_until_all_sms_sent(&node).await;
-    assert_eq!(node.smsc.texts.lock().len(), 20);
+    assert_eq!((node.smsc.totals().texts, node.smsc.totals().repetitions), (20, 0));
 }
 
 async fn buy(node: &Trial, product: ProductId) -> OrderId {
@@ -98,13 +97,13 @@ async fn accepted_order_is_delivered_and_refused_order_is_reversed() {
     let yes = node.product_of("yes", Scope::Local, 60_000).await;
     let no = node.product_of("no", Scope::Local, 60_000).await;
     let twice = node.product_of("twice", Scope::Local, 60_000).await;
-    node.sps.behave("no", SpManner::Refuses);
-    node.sps.behave("twice", SpManner::Duplicates);
+    node.sps.behave("no", SpMode::Refuses);
+    node.sps.behave("twice", SpMode::Duplicates);
     let _actors = node.actors().await;
     until(&node, buy(&node, yes).await, OrderStatus::Delivered).await;
     until(&node, buy(&node, no).await, OrderStatus::Reversed).await;
     until(&node, buy(&node, twice).await, OrderStatus::Delivered).await;
-    let notices = node.sps.notices.lock().clone();
+    let notices = node.sps.batches.lock().concat();
     assert_eq!(notices.len(), 3, "one notification per order; a refused order needs no cancellation");
     assert_eq!(notices[0].amount, "1.00");
     assert_eq!(notices[0].msisdn_masked, "189****0001");
@@ -117,8 +116,8 @@ async fn unresponsive_sp_has_its_orders_reversed_without_delaying_others() {
     let silent = node.product_of("silent", Scope::Local, 300).await;
     let garbage = node.product_of("garbage", Scope::Local, 300).await;
     let good = node.product_of("good", Scope::Local, 60_000).await;
-    node.sps.behave("silent", SpManner::Silent);
-    node.sps.behave("garbage", SpManner::Garbage);
+    node.sps.behave("silent", SpMode::Silent);
+    node.sps.behave("garbage", SpMode::Garbage);
     let _actors = node.actors().await;
     let mut late = Vec::new();
     for product in [silent, garbage] {
@@ -131,7 +130,7 @@ async fn unresponsive_sp_has_its_orders_reversed_without_delaying_others() {
         until(&node, *order, OrderStatus::Reversed).await;
     }
     // The SP that returned garbage recovers, and must still receive its cancellations.
-    node.sps.behave("garbage", SpManner::Accepts);
+    node.sps.behave("garbage", SpMode::Accepts);
     let all_acknowledged = |state: &State| {
         let open = state.effects_from(EffectId(0)).any(|row| match row.effect {
             Effect::CancelNotice { order, .. } => late.iter().any(|(id, product)| *id == order && *product == garbage),
@@ -140,7 +139,7 @@ async fn unresponsive_sp_has_its_orders_reversed_without_delaying_others() {
         (!open).then_some(())
     };
     node.until("every cancellation is acknowledged", all_acknowledged).await;
-    let cancelled = node.sps.notices.lock().iter().filter(|notice| notice.kind == NoticeKind::Cancel).count();
+    let cancelled = node.sps.batches.lock().iter().flatten().filter(|notice| notice.kind == NoticeKind::Cancel).count();
     assert!(cancelled >= 6);
 }
 
@@ -149,7 +148,7 @@ async fn order_missing_from_the_response_is_resent_with_the_same_id() {
     let node = Trial::start().await;
     node.open(local(1), Money::yuan(100)).await;
     let product = node.product_of("half", Scope::Local, 60_000).await;
-    node.sps.behave("half", SpManner::Half);
+    node.sps.behave("half", SpMode::Partial);
     let mut orders = Vec::new();
     for _ in 0..16 {
         orders.push(buy(&node, product).await);
@@ -161,14 +160,14 @@ async fn order_missing_from_the_response_is_resent_with_the_same_id() {
     for order in &orders {
         until(&node, *order, OrderStatus::Delivered).await;
     }
-    let notices = node.sps.notices.lock().clone();
+    let notices = node.sps.batches.lock().concat();
     let mut ids: BTreeMap<&str, &str> = BTreeMap::new();
     for notice in &notices {
         let known = ids.insert(&notice.order_id, &notice.notice_id);
         assert!(known.is_none_or(|known| known == notice.notice_id), "one notice id for each order");
     }
     assert!(notices.len() > orders.len(), "some were resent");
-    assert!(node.sps.sizes.lock().iter().all(|size| *size <= 4));
+    assert!(node.sps.batches.lock().iter().all(|batch| batch.len() <= 4));
 }
 
 #[tokio::test(start_paused = true)]
@@ -184,7 +183,7 @@ async fn busy_sp_receives_full_batches() {
     for order in &orders {
         until(&node, *order, OrderStatus::Delivered).await;
     }
-    let sizes = node.sps.sizes.lock().clone();
+    let sizes = Vec::from_iter(node.sps.batches.lock().iter().map(Vec::len));
     assert_eq!(sizes.iter().sum::<usize>(), 100);
     assert!(sizes.len() <= 30, "four at a time: {sizes:?}");
 }

@@ -29,12 +29,12 @@ async fn leader_actors_run_only_while_the_replica_leads() {
     tree.root.send_message(NodeMessage::Leads(None)).unwrap();
     eventually("the leader's actors have stopped", || tree.root.get_children().len() == 2).await;
     node.open(local(2), Money::ZERO).await;
-    let tries = *node.smsc.tries.lock();
+    let tries = node.smsc.totals().requests;
 
     let status = node.context.replica.watch().borrow().clone();
     let leadership = LeadershipTerm::of(&node.context.replica, &status);
     assert_eq!(texts(&node.context.replica.view()), 1);
-    assert_eq!(*node.smsc.tries.lock(), tries, "a follower sends nothing");
+    assert_eq!(node.smsc.totals().requests, tries, "a follower sends nothing");
     tree.root.send_message(NodeMessage::Leads(leadership)).unwrap();
     node.until("the next leader sends the SMS", |state| (texts(state) == 0).then_some(())).await;
     tree.stop().await;

@@ -16,7 +16,7 @@ async fn bill_is_looked_up_before_payment() {
         customer: None,
     };
     let (due, above) = (answer(BillStatus::Due, "0.50"), answer(BillStatus::Due, "1.01"));
-    let bills = [("E-1", due), ("E-2", answer(BillStatus::Paid, "")), ("E-4", above)];
+    let bills = [("E-1", due), ("E-2", answer(BillStatus::Paid, "")), ("E-3", BillAnswer::UNKNOWN), ("E-4", above)];
     site.trial.sps.bills.lock().extend(bills.map(|(number, bill)| (number.to_owned(), bill)));
     let mut browser = site.signed_in(1).await;
     let page = format!("/goods/{product}");

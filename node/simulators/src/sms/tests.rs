@@ -100,6 +100,30 @@ async fn handset_shows_only_own_sms_newest_first() {
 }
 
 #[test]
+fn handset_shows_a_concatenated_sms_only_when_it_is_complete() {
+    use mpss_gateways::message_centre::{Cancelled, Handed, Manner, ShortMessage};
+    use mpss_gateways::smpp::cut::{Alphabet, cut};
+
+    let (account, text) = (SmscAccount::new(Manner::Messages), "支付成功".repeat(20));
+    let to = mpss_domain::Msisdn::new(18_912_345_678).expect("a number");
+    let segments = cut(&text, Alphabet::Gsm, 7);
+    let submit = |index: usize| {
+        let (source, bytes) = (format!("1188{index}"), segments.messages[index].clone());
+        let coding = segments.coding;
+        account.accept(Handed::Message(ShortMessage { source, to, coding, bytes, is_part: true, reference: 0 }))
+    };
+    submit(0);
+    submit(1);
+    assert_eq!(account.delete("11880", to), Cancelled::Gone);
+    assert_eq!([account.deliver_next(1), account.deliver_next(1)], [None, None], "the first segment is missing");
+    assert_eq!(account.delete("11881", to), Cancelled::Nothing, "it is already delivered");
+    submit(0);
+    submit(1);
+    assert_eq!([account.deliver_next(1), account.deliver_next(1)], [None, Some((to, text))]);
+    assert!(account.is_idle());
+}
+
+#[test]
 fn code_is_found_only_in_confirmation_requests() {
     assert_eq!(code_in("同意请回复Y012345，不同意请回复N012345"), Some("012345"));
     assert_eq!(code_in("Reply Y987654 to agree, N987654 to refuse"), Some("987654"));

@@ -176,7 +176,8 @@ async fn garbage_mode_returns_200_with_invalid_json() {
 async fn late_webhook_does_not_deliver_cancelled_order() {
     let simulator = SpSimulator::new();
     notify(&simulator, &[notice("2", "cancel", ORDER, "G1")]).await;
-    notify(&simulator, &[notice("1", "deliver", ORDER, "G1")]).await;
+    let (_, response) = notify(&simulator, &[notice("1", "deliver", ORDER, "G1")]).await;
+    assert_eq!(response["answers"][0]["result"], "refused");
     assert_eq!(simulator.order("lotto", ORDER).map(|seen| (seen.delivered, seen.cancelled)), Some((0, true)));
 }
 
@@ -208,7 +209,7 @@ async fn bill_is_due_until_paid_by_order() {
     }
     let (_, response) = notify(&simulator, &[for_bill("44-1", "deliver", ORDER)]).await;
     assert_eq!(response["answers"][0]["result"], "accepted");
-    assert_eq!(bill("E-2026-10-008650").await, json!({ "status": "paid" }));
+    assert_eq!(bill("E-2026-10-008650").await, json!({ "status": "paid", "customer": "E" }));
     let other = "O20261123123456789-44-00018";
     let (_, response) =
         notify(&simulator, &[for_bill("44-2", "deliver", other), for_bill("44-1", "deliver", ORDER)]).await;
@@ -216,7 +217,7 @@ async fn bill_is_due_until_paid_by_order() {
     assert_eq!(response["answers"][1]["result"], "accepted", "duplicate webhook");
     // Only cancelling the order that paid the bill makes it due again.
     notify(&simulator, &[for_bill("44-3", "cancel", other)]).await;
-    assert_eq!(bill("E-2026-10-008650").await, json!({ "status": "paid" }));
+    assert_eq!(bill("E-2026-10-008650").await, json!({ "status": "paid", "customer": "E" }));
     notify(&simulator, &[for_bill("44-4", "cancel", ORDER)]).await;
     assert_eq!(bill("E-2026-10-008650").await, due);
 }
