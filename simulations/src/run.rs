@@ -266,10 +266,10 @@ impl Play {
             ("messages out of order", passed.reordered),
             ("messages with a turned bit", passed.turned),
             ("messages delayed", passed.delayed),
-            ("texts", country.smsc().received().0 as u64),
-            ("texts that came again", country.smsc().received().1 as u64),
-            ("notices to SPs", country.sps().look(|sps| sps.notices)),
-            ("notices that came again", country.sps().look(|sps| sps.repeated)),
+            ("texts", country.smsc().model.totals().texts),
+            ("texts that came again", country.smsc().model.totals().repetitions),
+            ("notices to SPs", country.sps().model.webhook_counts().0),
+            ("notices that came again", country.sps().model.webhook_counts().1),
         ] {
             tally.add(name, times);
         }

@@ -13,7 +13,7 @@ use mpss_runtime::{NodeName, Random, Seams};
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
-use crate::oracle::{Listener, Oracles, PropertyFactory, Seen};
+use crate::oracle::{Listener, Monitor, Oracles, PropertyFactory, Seen};
 use crate::outside::{SimRails, SimSmsc, SimSps};
 use crate::tally::Tally;
 use crate::world::{Calendar, Exchanges, Network, SeededRandom, SimClock, SimSpawner, Trace};
@@ -147,9 +147,10 @@ impl Country {
         let disks = Disks::default();
         let listener = Arc::new(Listener { oracles: oracles.clone(), disks: disks.clone() });
         let network = Network::new(clock.clone(), random.named("network"), trace.clone(), exchanges.clone(), listener);
-        let sps = SimSps::new(clock.clone(), random.named("sps"), trace.clone(), oracles.clone(), exchanges.clone());
-        let smsc = SimSmsc::new(clock.clone(), random.named("smsc"), trace.clone(), oracles.clone());
-        let rails = SimRails::new(clock.clone(), random.named("rails"), trace.clone());
+        let monitor = Monitor(Some(oracles.clone()));
+        let sps = SimSps::new(clock.clone(), random.named("sps"), monitor.clone(), exchanges.clone());
+        let smsc = SimSmsc::new(random.named("smsc"), monitor);
+        let rails = SimRails::new(&random.named("rails"), trace.clone());
         rails.date_books_by(&calendar.outside());
         let parts = Parts {
             plan,
@@ -410,7 +411,7 @@ impl Country {
                 certificates: None,
                 peers: Arc::new(HttpPeers::over(link.clone(), clock, urls)),
                 nodes: link,
-                sms: Some(self.smsc().gateway()),
+                sms: Some(self.smsc().clone()),
                 centre: None,
                 sps: self.sps().gateway(name),
                 rails: self.rails().ways(machine.province, &spawner),

@@ -23,10 +23,10 @@ use tokio::sync::watch;
 
 use super::clock::{EdgeClock, now};
 use super::http::{Http, Link};
-use super::outside::Outsiders;
 use super::scene::Scene;
 use super::spawner::HostSpawner;
 use super::tcp::Listener;
+use crate::outside::{SimSmsc, SimSps};
 
 /// The public API's listener.
 pub const PUBLIC_PORT: u16 = 80;
@@ -111,7 +111,7 @@ impl Machine {
     ///
     /// # Errors
     /// Why the node does not start, or must not go on.
-    pub async fn run(self, provinces: Vec<ProvinceId>, outsiders: Outsiders) -> turmoil::Result {
+    pub async fn run(self, provinces: Vec<ProvinceId>, sps: Arc<SimSps>, smsc: Arc<SimSmsc>) -> turmoil::Result {
         let (public, peer) = (Listener::bind(PUBLIC_PORT).await?, Listener::bind(PEER_PORT).await?);
         let clock = Arc::new(EdgeClock::here());
         let start = self.shared.changes.fetch_add(1, Ordering::Relaxed);
@@ -129,9 +129,9 @@ impl Machine {
             certificates: None,
             peers: Arc::new(HttpPeers::over(link.clone(), clock, urls)),
             nodes: link,
-            sms: Some(Arc::new(outsiders.clone())),
+            sms: Some(smsc),
             centre: None,
-            sps: Arc::new(outsiders),
+            sps: sps.gateway(&self.name),
             rails: mpss_core::outside::Rails::default(),
             observer: None,
         };

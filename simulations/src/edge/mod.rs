@@ -21,7 +21,6 @@ pub mod http;
 pub mod machine;
 pub mod misbehaving_clients;
 pub mod oracle;
-pub mod outside;
 pub mod raw;
 pub mod request_outcome;
 pub mod scene;
@@ -39,15 +38,16 @@ use turmoil::Sim;
 
 pub use arguments::{Arguments, command};
 
+use crate::oracle::Monitor;
+use crate::outside::{FaultProfile, SimSmsc, SimSps};
 use crate::people::Goods;
-use crate::world::SeededRandom;
+use crate::world::{Exchanges, SeededRandom, SimClock};
 use callers::{Book, Caller, Person};
 use clock::ms;
 use faults::Faults;
 use http::Http;
 use machine::{HEADER_DEADLINE, IDLE_MAX, Machine};
 use misbehaving_clients::Rude;
-use outside::Outsiders;
 use scene::Scene;
 
 /// Hosts of well-behaved clients.
@@ -124,10 +124,14 @@ pub fn run(plan: &EdgePlan) -> EdgeReport {
         .build();
     let provinces: Vec<_> = [0, 44, 51].into_iter().filter_map(ProvinceId::new).collect();
     let machines: Vec<_> = provinces.iter().map(|province| Machine::new(*province, scene.clone())).collect();
+    let sps = SimSps::new(SimClock::new(), scene.random.named("sps"), Monitor::default(), Exchanges::new(false));
+    let smsc = SimSmsc::new(scene.random.named("smsc"), Monitor::default());
+    for link in [&sps.link, &smsc.link] {
+        link.inject(FaultProfile { refused: 50_000, ..FaultProfile::default() });
+    }
     for machine in &machines {
-        let (machine, provinces, scene) = (machine.clone(), provinces.clone(), scene.clone());
-        let name = machine.name.clone();
-        sim.host(name, move || machine.clone().run(provinces.clone(), Outsiders(scene.clone())));
+        let (machine, provinces, sps, smsc) = (machine.clone(), provinces.clone(), sps.clone(), smsc.clone());
+        sim.host(machine.name.clone(), move || machine.clone().run(provinces.clone(), sps.clone(), smsc.clone()));
     }
     if let Err((property, what)) = play(plan, &mut sim, &scene, &machines) {
         scene.violated(&property, what);

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mpss_domain::{Effect, EffectId, ProvinceId};
+use mpss_domain::{Effect, EffectId, Msisdn, ProvinceId};
 use mpss_gateways::sp::NoticeKind;
 
 use super::{Property, Seen};
@@ -12,6 +12,8 @@ use super::{Property, Seen};
 pub(super) struct AfterCommit {
     last: BTreeMap<ProvinceId, EffectId>,
     texts: BTreeSet<String>,
+    /// Recipient and text of each SMS.
+    contents: BTreeSet<(Msisdn, String)>,
     deliveries: BTreeSet<String>,
     cancellations: BTreeSet<String>,
 }
@@ -32,7 +34,10 @@ impl Property for AfterCommit {
                 for row in entry.state.effects_from(EffectId(last.0 + 1)) {
                     *last = row.id;
                     match &row.effect {
-                        Effect::Sms { .. } => drop(self.texts.insert(format!("{province}-{}", row.id.0))),
+                        Effect::Sms { to, language, text } => {
+                            self.texts.insert(format!("{province}-{}", row.id.0));
+                            self.contents.insert((*to, text.render(*language)));
+                        }
                         Effect::DeliveryNotice { order, .. } => drop(self.deliveries.insert(order.to_string())),
                         Effect::CancelNotice { order, .. } => drop(self.cancellations.insert(order.to_string())),
                         _ => {}
@@ -42,6 +47,9 @@ impl Property for AfterCommit {
             }
             Seen::Text { message_id } if !self.texts.contains(*message_id) => {
                 vec![format!("text {message_id} was sent, and no replica has applied it")]
+            }
+            Seen::SmsDelivered { to, text } if !self.contents.contains(&(*to, (*text).to_owned())) => {
+                vec![format!("{to} received {text:?}, and no replica has applied it")]
             }
             Seen::Noticed { notice } => {
                 let known = match notice.kind {

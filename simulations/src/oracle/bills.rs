@@ -9,9 +9,9 @@ use mpss_domain::orders::OrderEvent;
 use mpss_domain::products::Application;
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{Money, OrderId, OrderStatus, Outcome, ProvinceId, SpId, State, Verb};
+use mpss_simulators::sp::amount_due;
 
 use super::{AtRest, Property, Seen};
-use crate::outside::due_on;
 
 type Whose = (ProvinceId, SpId, BillNumber);
 
@@ -29,7 +29,7 @@ impl Bills {
         let whose = (province, order.sp, bill.number);
         self.of_order.insert(id, whose);
         self.standing.entry(whose).or_default().insert(id);
-        let due = due_on(&bill.number.to_string()).map(Money::fen);
+        let due = amount_due(&bill.number.to_string()).map(|fen| Money::fen(fen.into()));
         (due != Some(order.amount)).then(|| format!("{id} pays {} for bill {}", order.amount, bill.number))
     }
 }
@@ -85,8 +85,7 @@ impl Property for Bills {
             for (order, sp, bill) in country.read(&leader, of_bills).unwrap_or_default() {
                 // Before a province knew bills, what is for bills was sold like anything else.
                 let Some(bill) = bill else { continue };
-                let key = (sp.to_string(), bill.number.to_string());
-                let payer = country.sps().look(|done| done.bills.get(&key).cloned());
+                let payer = country.sps().model.bill_paid_by(&sp.to_string(), &bill.number.to_string());
                 if payer.as_ref() != Some(&order.to_string()) {
                     wrong.push(format!("{order} has paid bill {}, and its SP says {payer:?} has", bill.number));
                 }

@@ -25,23 +25,23 @@ impl Property for Deliveries {
             let Some(leader) = country.leader(*province) else { continue };
             let orders = country.read(&leader, |state| {
                 let from_vault = |order| state.cards_of(order).is_some();
-                let order = |order: &Order| (order.id.to_string(), order.status.name(), from_vault(order.id));
+                let order = |order: &Order| {
+                    (order.id, order.status.name(), from_vault(order.id), country.sps().record_of(order))
+                };
                 state.orders().map(order).collect::<Vec<_>>()
             });
-            country.sps().look(|sps| {
-                for (id, status, from_vault) in orders.unwrap_or_default() {
-                    let (accepted, cancelled) = (sps.accepted.contains(&id), sps.cancelled.contains(&id));
-                    if from_vault && accepted {
-                        wrong.push(format!("{leader}: order {id} is {status} from the vault, and its SP was asked"));
-                    }
-                    if matches!(status, "delivered" | "partly_refunded") && !accepted && !from_vault {
-                        wrong.push(format!("{leader}: order {id} is {status}, and its SP never said yes"));
-                    }
-                    if status == "reversed" && accepted && !cancelled {
-                        wrong.push(format!("{leader}: order {id} is reversed, and its SP was not told to call it off"));
-                    }
+            for (id, status, from_vault, record) in orders.unwrap_or_default() {
+                let (accepted, cancelled) = (record.delivered > 0, record.cancelled);
+                if from_vault && accepted {
+                    wrong.push(format!("{leader}: order {id} is {status} from the vault, and its SP was asked"));
                 }
-            });
+                if matches!(status, "delivered" | "partly_refunded") && !accepted && !from_vault {
+                    wrong.push(format!("{leader}: order {id} is {status}, and its SP never said yes"));
+                }
+                if status == "reversed" && accepted && !cancelled {
+                    wrong.push(format!("{leader}: order {id} is reversed, and its SP was not told to call it off"));
+                }
+            }
         }
         wrong
     }

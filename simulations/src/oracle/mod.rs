@@ -141,6 +141,13 @@ pub enum Seen<'a> {
         /// Its id.
         message_id: &'a str,
     },
+    /// An SMS that was submitted over SMPP, and so has no id of ours, reached its handset.
+    SmsDelivered {
+        /// The recipient's number.
+        to: mpss_domain::Msisdn,
+        /// The complete text.
+        text: &'a str,
+    },
     /// An SP was told something.
     Noticed {
         /// The notice.
@@ -211,6 +218,20 @@ pub struct Oracles {
     /// States that keep every row, to compare with; `None` in a scenario in which no row leaves memory.
     twins: Option<Twins>,
     is_judging: Arc<AtomicBool>,
+}
+
+/// Reports requests that reach an external system to a run's trace and oracles. The default reports nothing.
+#[derive(Debug, Clone, Default)]
+pub struct Monitor(pub Option<Oracles>);
+
+impl Monitor {
+    pub(crate) fn report(&self, tag: u8, id: &str, event: Option<&Seen<'_>>) {
+        let Some(oracles) = &self.0 else { return };
+        oracles.trace.mark(tag, id.as_bytes());
+        if let Some(event) = event {
+            oracles.see(event);
+        }
+    }
 }
 
 impl Oracles {

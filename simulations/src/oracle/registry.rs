@@ -18,6 +18,7 @@ pub fn quiet(country: &Country) -> bool {
         && versions::behind(country).is_empty()
         && accounting::is_done(country)
         && cold_rows::are_on_disk(country)
+        && country.smsc().is_idle()
 }
 
 /// Names of all properties and where they come from, for a reader.

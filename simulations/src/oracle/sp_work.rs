@@ -31,17 +31,15 @@ impl Property for SpWork {
             let Some(leader) = country.leader(*province) else { continue };
             // Orders that each SP took, and those of them that came too late.
             let mut work: BTreeMap<SpId, (u32, u32)> = BTreeMap::new();
-            country.sps().look(|sps| {
-                country.read(&leader, |state| {
-                    for order in state.orders().filter(|order| sps.accepted.contains(&order.id.to_string())) {
-                        let late = |event: &OrderEvent| {
-                            matches!(event, OrderEvent::ReversalAsked(_, ReversalReason::DeliveryTimedOut))
-                        };
-                        let (taken, too_late) = work.entry(order.sp).or_default();
-                        *taken += 1;
-                        *too_late += u32::from(order.timeline.iter().any(|entry| late(&entry.event)));
-                    }
-                })
+            country.read(&leader, |state| {
+                for order in state.orders().filter(|order| country.sps().record_of(order).delivered > 0) {
+                    let late = |event: &OrderEvent| {
+                        matches!(event, OrderEvent::ReversalAsked(_, ReversalReason::DeliveryTimedOut))
+                    };
+                    let (taken, too_late) = work.entry(order.sp).or_default();
+                    *taken += 1;
+                    *too_late += u32::from(order.timeline.iter().any(|entry| late(&entry.event)));
+                }
             });
             let judged = work.into_iter().filter(|(_, (taken, late))| *taken >= JUDGED_FROM && late * 4 > *taken);
             wrong.extend(judged.map(|(sp, (taken, late))| {

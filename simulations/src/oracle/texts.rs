@@ -13,8 +13,10 @@ use super::{AtRest, Property, Seen};
 pub(super) struct Texts {
     /// The last effect seen in each province.
     last: BTreeMap<ProvinceId, EffectId>,
-    /// Message ids of all texts, with their reader.
-    promised: BTreeMap<String, Msisdn>,
+    /// Recipient and text of each SMS, by message id.
+    promised: BTreeMap<String, (Msisdn, String)>,
+    /// Number of deliveries over SMPP, by recipient and text.
+    delivered: BTreeMap<(Msisdn, String), u32>,
 }
 
 impl Property for Texts {
@@ -27,6 +29,9 @@ impl Property for Texts {
     }
 
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
+        if let Seen::SmsDelivered { to, text } = seen {
+            *self.delivered.entry((*to, (*text).to_owned())).or_default() += 1;
+        }
         let Seen::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
         let mut owed: BTreeMap<Msisdn, i64> = BTreeMap::new();
         for record in entry.journal {
@@ -50,7 +55,7 @@ impl Property for Texts {
         let last = self.last.entry(*province).or_default();
         for row in entry.state.effects_from(EffectId(last.0 + 1)) {
             *last = row.id;
-            if let Effect::Sms { to, text, .. } = &row.effect {
+            if let Effect::Sms { to, language, text } = &row.effect {
                 // A code, or a prize that waits, is told before there is an account that could change; a card
                 // that brought nothing, and goods on their way, change none.
                 if !matches!(
@@ -68,7 +73,7 @@ impl Property for Texts {
                 ) {
                     *owed.entry(*to).or_default() -= 1;
                 }
-                self.promised.insert(format!("{province}-{}", row.id.0), *to);
+                self.promised.insert(format!("{province}-{}", row.id.0), (*to, text.render(*language)));
             }
         }
         let wrong = owed.into_iter().filter(|(_, owed)| *owed != 0);
@@ -78,8 +83,13 @@ impl Property for Texts {
     }
 
     fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
-        let smsc = rest.country.smsc();
-        let missing = self.promised.iter().filter(|(id, _)| !smsc.has(id));
-        missing.map(|(id, msisdn)| format!("text {id} to {msisdn} never came to the SMS centre")).collect()
+        let (mut unmatched, mut missing) = (self.delivered.clone(), Vec::new());
+        for (id, sms) in self.promised.iter().filter(|(id, _)| !rest.country.smsc().model.has(id)) {
+            match unmatched.get_mut(sms) {
+                Some(deliveries) if *deliveries > 0 => *deliveries -= 1,
+                _ => missing.push(format!("SMS {id} never reached {}", sms.0)),
+            }
+        }
+        missing
     }
 }

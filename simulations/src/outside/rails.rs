@@ -24,10 +24,11 @@ use mpss_simulators::ismp::IsmpBook;
 use mpss_simulators::recharge::{Card, RechargeBook};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
+use tokio::time::sleep;
 
-use super::upp::{SimUpp, ToUpp, UPP_KEY};
-use super::{Mood, Moods};
-use crate::world::{SeededRandom, SimClock, SimSpawner, Trace};
+use super::link::{FaultProfile, Link, Transit};
+use super::upp::{SimUpp, UPP_KEY};
+use crate::world::{SeededRandom, SimSpawner, Trace};
 
 /// HMAC key of the bank's requests.
 pub(crate) const BANK_KEY: &[u8] = b"the bank's own key, thirty-two by";
@@ -56,67 +57,30 @@ pub enum Peer {
 
 /// The ISMP, the bank, the recharge platform and the UPP.
 pub struct SimRails {
-    clock: SimClock,
-    random: Arc<SeededRandom>,
-    trace: Trace,
+    pub(super) trace: Trace,
+    /// The path to each system, indexed by [`Peer`].
+    links: [Link; 4],
     ismp: Mutex<IsmpBook>,
     bank: Mutex<BankHost>,
     recharge: Mutex<RechargeBook>,
-    ismp_moods: Moods,
-    bank_moods: Moods,
-    recharge_moods: Moods,
     upp: SimUpp,
     /// Cards that took the place of a subscriber's first.
     replaced: Mutex<BTreeMap<Msisdn, u32>>,
 }
 
-/// Fault of one request.
-pub(super) enum Way {
-    /// It never arrives, or its answer does not; whether it was done.
-    Silence { done: bool },
-    /// It is answered after so long, so many times, refused or not.
-    Answer { after: Duration, times: u32, refused: bool },
-}
-
 impl SimRails {
     /// Peers that can always be reached.
     #[must_use]
-    pub fn new(clock: SimClock, random: Arc<SeededRandom>, trace: Trace) -> Arc<Self> {
+    pub fn new(random: &Arc<SeededRandom>, trace: Trace) -> Arc<Self> {
         let (ismp, bank, recharge) = (Mutex::default(), Mutex::default(), Mutex::default());
-        let (ismp_moods, bank_moods, recharge_moods) = (Moods::default(), Moods::default(), Moods::default());
-        let (upp, replaced) = (SimUpp::default(), Mutex::default());
-        Arc::new(Self {
-            clock,
-            random,
-            trace,
-            ismp,
-            bank,
-            recharge,
-            ismp_moods,
-            bank_moods,
-            recharge_moods,
-            upp,
-            replaced,
-        })
+        let links = std::array::from_fn(|_| Link::new(random.clone()));
+        Arc::new(Self { trace, links, ismp, bank, recharge, upp: SimUpp::default(), replaced: Mutex::default() })
     }
 
-    fn moods(&self, peer: Peer) -> &Moods {
-        match peer {
-            Peer::Ismp => &self.ismp_moods,
-            Peer::Bank => &self.bank_moods,
-            Peer::Recharge => &self.recharge_moods,
-            Peer::Upp => &self.upp.moods,
-        }
-    }
-
-    /// A mood of one of them holds from now on; gives its number.
-    pub fn begin(&self, peer: Peer, mood: Mood) -> u64 {
-        self.moods(peer).begin(mood)
-    }
-
-    /// It holds no more.
-    pub fn end(&self, peer: Peer, number: u64) {
-        self.moods(peer).end(number);
+    /// Returns the path to `peer`.
+    #[must_use]
+    pub const fn link(&self, peer: Peer) -> &Link {
+        &self.links[peer as usize]
     }
 
     /// A recharge card comes out of a machine in a shop, unless it has before.
@@ -136,14 +100,6 @@ impl SimRails {
     #[must_use]
     pub const fn upp(&self) -> &SimUpp {
         &self.upp
-    }
-
-    pub(super) const fn clock(&self) -> &SimClock {
-        &self.clock
-    }
-
-    pub(super) fn mark(&self, kind: u8, what: &[u8]) {
-        self.trace.mark(kind, what);
     }
 
     /// The bank puts another card in the place of a subscriber's; what it names that to us.
@@ -214,131 +170,65 @@ impl SimRails {
         };
         let to_bank = ToBank { rails: self.clone(), late: Arc::default(), spawner: spawner.clone() };
         Rails {
-            ismp: Some(Arc::new(IsmpRail::new(Arc::new(ToIsmp(self.clone()))))),
+            ismp: Some(Arc::new(IsmpRail::new(self.clone()))),
             bank: Some(Arc::new(BankRail::new(Arc::new(to_bank), acquirer))),
-            recharge: Some(Arc::new(RechargeRail::new(
-                Arc::new(ToRecharge(self.clone())),
-                CardCipher::new(&VAULT_KEY),
-            ))),
-            upp: Some(Arc::new(UppRail::new(Arc::new(ToPurses(self.clone()))))),
+            recharge: Some(Arc::new(RechargeRail::new(self.clone(), CardCipher::new(&VAULT_KEY)))),
+            upp: Some(Arc::new(UppRail::new(self.clone()))),
             upp_door_key: Some(UPP_KEY.into()),
-            upp_notices: Some(Arc::new(ToUpp(self.clone()))),
+            upp_notices: Some(self.clone()),
             bank_door_key: Some(BANK_KEY.into()),
             bank_notices: None,
         }
     }
-
-    pub(super) fn way(&self, mood: Mood, slow_ms: u64) -> Way {
-        if self.random.happens(mood.lost) {
-            return Way::Silence { done: self.random.happens(500_000) };
-        }
-        let after = Duration::from_millis(self.random.between(1, slow_ms) + mood.late_ms);
-        let times = 1 + u32::from(self.random.happens(mood.twice));
-        Way::Answer { after, times, refused: self.random.happens(mood.refused) }
-    }
 }
 
-impl SimRails {
-    /// A request as `work` does it, refused or not, when it arrives; and again when it comes twice.
-    async fn serve<A>(
-        &self,
-        mood: Mood,
-        slow_ms: u64,
-        patience: Duration,
-        work: impl Fn(bool) -> A,
-    ) -> Result<A, Lost> {
-        match self.way(mood, slow_ms) {
-            Way::Silence { done } => {
-                if done {
-                    work(false);
-                }
-                self.clock.sleep(patience).await;
-                Err(Lost::Unknown)
-            }
-            Way::Answer { after, times, refused } => {
-                self.clock.sleep((after / 2).min(patience)).await;
-                let mut answer = work(refused);
-                for _ in 1..times {
-                    answer = work(false);
-                }
-                self.clock.sleep((after / 2).min(patience)).await;
-                if after > patience { Err(Lost::Unknown) } else { Ok(answer) }
-            }
-        }
-    }
+/// Returns the faults of a status query. It is never duplicated, so that the query counts of the models are the node's.
+fn query_faults(link: &Link) -> FaultProfile {
+    FaultProfile { twice: 0, ..link.profile() }
 }
 
-struct ToIsmp(Arc<SimRails>);
-
-impl ToIsmp {
-    async fn ask(&self, request: IsmpRequest, patience: Duration) -> Result<IsmpReply, Lost> {
-        let rails = &self.0;
-        rails.trace.mark(6, format!("{request:?}").as_bytes());
-        // A question about a line moves nothing; nobody is asked to wait for it long.
-        let mood = match request {
-            IsmpRequest::Line(_) => Mood::default(),
-            IsmpRequest::Query(_) => rails.ismp_moods.now().of_a_question(),
-            IsmpRequest::Call(_) => rails.ismp_moods.now(),
+impl IsmpLink for SimRails {
+    fn exchange(&self, request: IsmpRequest, timeout: Duration) -> BoxFuture<'_, Result<IsmpReply, Lost>> {
+        self.trace.mark(6, format!("{request:?}").as_bytes());
+        let link = self.link(Peer::Ismp);
+        let profile = match request {
+            // A lookup moves no money, so it gets no faults.
+            IsmpRequest::Line(_) => FaultProfile::default(),
+            IsmpRequest::Query(_) => query_faults(link),
+            IsmpRequest::Call(_) => link.profile(),
         };
-        let asked = matches!(&request, IsmpRequest::Call(call) if call.verb == IsmpVerb::Reserve);
-        let work = |refused| rails.ismp.lock().answer(&request, (refused && asked).then_some(IsmpReason::Refused));
-        rails.serve(mood, 40, patience, work).await
+        let may_refuse = matches!(&request, IsmpRequest::Call(call) if call.verb == IsmpVerb::Reserve);
+        Box::pin(link.call(profile, 40, timeout, move |refused| {
+            self.ismp.lock().answer(&request, (refused && may_refuse).then_some(IsmpReason::Refused))
+        }))
     }
 }
 
-impl IsmpLink for ToIsmp {
-    fn exchange(&self, request: IsmpRequest, patience: Duration) -> BoxFuture<'_, Result<IsmpReply, Lost>> {
-        Box::pin(self.ask(request, patience))
-    }
-}
-
-struct ToRecharge(Arc<SimRails>);
-
-impl ToRecharge {
-    async fn ask(&self, request: RechargeRequest, patience: Duration) -> Result<RechargeAnswer, Lost> {
-        let rails = &self.0;
-        rails.trace.mark(8, format!("{request:?}").as_bytes());
-        // To let go of a card is owed; it may refuse to set one aside, and to use it.
+impl RechargeLink for SimRails {
+    fn exchange(&self, request: RechargeRequest, timeout: Duration) -> BoxFuture<'_, Result<RechargeAnswer, Lost>> {
+        self.trace.mark(8, format!("{request:?}").as_bytes());
+        let link = self.link(Peer::Recharge);
         let may_refuse = matches!(&request, RechargeRequest::Call(call) if call.verb != RechargeVerb::Release);
-        let work = |refused| {
-            let refused = (refused && may_refuse).then_some(RechargeReason::Refused);
-            rails.recharge.lock().answer(&request, refused)
-        };
-        rails.serve(rails.recharge_moods.now(), 60, patience, work).await
+        Box::pin(link.call(link.profile(), 60, timeout, move |refused| {
+            self.recharge.lock().answer(&request, (refused && may_refuse).then_some(RechargeReason::Refused))
+        }))
     }
 }
 
-impl RechargeLink for ToRecharge {
-    fn exchange(&self, request: RechargeRequest, patience: Duration) -> BoxFuture<'_, Result<RechargeAnswer, Lost>> {
-        Box::pin(self.ask(request, patience))
-    }
-}
-
-struct ToPurses(Arc<SimRails>);
-
-impl ToPurses {
-    async fn ask(&self, request: UppRequest, patience: Duration) -> Result<UppReply, Lost> {
-        let rails = &self.0;
-        rails.trace.mark(11, format!("{request:?}").as_bytes());
-        // As of the ISMP: a question about an account moves nothing.
-        let mood = match request {
-            UppRequest::Account(_) => Mood::default(),
-            UppRequest::Query(_) => rails.upp.moods.now().of_a_question(),
-            UppRequest::Call(_) => rails.upp.moods.now(),
+impl UppLink for SimRails {
+    fn exchange(&self, request: UppRequest, timeout: Duration) -> BoxFuture<'_, Result<UppReply, Lost>> {
+        self.trace.mark(11, format!("{request:?}").as_bytes());
+        let link = self.link(Peer::Upp);
+        let profile = match request {
+            // A lookup moves no money, so it gets no faults.
+            UppRequest::Account(_) => FaultProfile::default(),
+            UppRequest::Query(_) => query_faults(link),
+            UppRequest::Call(_) => link.profile(),
         };
-        // It may refuse to set money aside. Everything else it owes.
         let may_refuse = matches!(&request, UppRequest::Call(call) if call.verb == UppVerb::Reserve);
-        let work = |refused| {
-            let refused = (refused && may_refuse).then_some(UppReason::Refused);
-            rails.upp.purses.lock().answer(&request, refused)
-        };
-        rails.serve(mood, 60, patience, work).await
-    }
-}
-
-impl UppLink for ToPurses {
-    fn exchange(&self, request: UppRequest, patience: Duration) -> BoxFuture<'_, Result<UppReply, Lost>> {
-        Box::pin(self.ask(request, patience))
+        Box::pin(link.call(profile, 60, timeout, move |refused| {
+            self.upp.purses.lock().answer(&request, (refused && may_refuse).then_some(UppReason::Refused))
+        }))
     }
 }
 
@@ -381,29 +271,30 @@ impl ToBank {
     async fn ask(&self, request: Message, patience: Duration) -> Result<Message, Lost> {
         let rails = &self.rails;
         rails.trace.mark(7, format!("{request:?}").as_bytes());
-        match rails.way(rails.bank_moods.now(), 300) {
-            Way::Silence { done } => {
-                if done {
+        let link = rails.link(Peer::Bank);
+        match link.transit(link.profile(), 300) {
+            Transit::Lost { executed } => {
+                if executed {
                     rails.bank.lock().answer(&request, None);
                 }
-                rails.clock.sleep(patience).await;
+                sleep(patience).await;
                 Err(Lost::Unknown)
             }
-            Way::Answer { after, times, refused } => {
-                rails.clock.sleep((after / 2).min(patience)).await;
+            Transit::Delivered { latency, times, refused } => {
+                sleep((latency / 2).min(patience)).await;
                 let refused = (refused && may_refuse(&request)).then(|| ResponseCode::new(b"05").expect("two digits"));
                 let Some(answer) = rails.bank.lock().answer(&request, refused) else { return Err(Lost::Unknown) };
-                let late = after > patience;
+                let late = latency > patience;
                 let again = if late { times } else { times - 1 };
                 for _ in 0..again {
-                    let (clock, late, answer) = (rails.clock.clone(), self.late.clone(), answer.clone());
+                    let (late, answer) = (self.late.clone(), answer.clone());
                     let comes = Box::pin(async move {
-                        clock.sleep(after).await;
+                        sleep(latency).await;
                         late.add(answer);
                     });
                     self.spawner.spawn("late answer", comes);
                 }
-                rails.clock.sleep((after / 2).min(patience)).await;
+                sleep((latency / 2).min(patience)).await;
                 if late { Err(Lost::Unknown) } else { Ok(answer) }
             }
         }

@@ -1,123 +1,135 @@
-//! Simulated SMS centre.
+//! Transports to the simulated SMSC: batches as over HTTP, and sessions with delivery receipts as over SMPP.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use mpss_domain::sms::receipt::ReceiptFate;
+use mpss_domain::{Msisdn, ProvinceId};
 use mpss_gateways::NoAnswer;
+use mpss_gateways::message_centre::{Cancelled, Handed, Inbound, Manner, MessageCentre, OpenCentre, Submitted};
+use mpss_gateways::rail::Lost;
 use mpss_gateways::smsc::{SmsGateway, Text};
-use mpss_runtime::{BoxFuture, Clock};
+use mpss_runtime::{BoxFuture, Seams};
+use mpss_simulators::sms::{self, SmsSimulator, SmscAccount};
 use parking_lot::Mutex;
+use tokio::sync::watch;
 
-use super::{Mood, Moods, PATIENCE, SILENCE};
-use crate::oracle::{Oracles, Seen};
-use crate::world::{SeededRandom, SimClock, Trace};
+use super::link::{FaultProfile, Link, TIMEOUT};
+use crate::oracle::{Monitor, Seen};
+use crate::world::SeededRandom;
 
-/// The SMS centre.
+/// Maximum latency of a request without faults, in ms.
+const LATENCY_MAX_MS: u64 = 20;
+
+/// The SMSC and the path to it.
+#[derive(Debug)]
 pub struct SimSmsc {
-    clock: SimClock,
-    random: Arc<SeededRandom>,
-    trace: Trace,
-    oracles: Oracles,
-    moods: Moods,
-    /// Number of deliveries, by message id.
-    received: Mutex<BTreeMap<String, u32>>,
-    /// Texts to the numbers that a scenario's steps look at.
-    watched: Mutex<BTreeMap<String, Vec<String>>>,
+    /// The path to the SMSC.
+    pub link: Link,
+    /// The SMS that have reached handsets, through either transport.
+    pub model: SmsSimulator,
+    accounts: Mutex<BTreeMap<ProvinceId, Arc<SmscAccount>>>,
+    monitor: Monitor,
 }
 
 impl SimSmsc {
-    /// A centre that can always be reached.
+    /// Creates an SMSC without faults.
     #[must_use]
-    pub fn new(clock: SimClock, random: Arc<SeededRandom>, trace: Trace, oracles: Oracles) -> Arc<Self> {
-        let (moods, received, watched) = (Moods::default(), Mutex::default(), Mutex::default());
-        Arc::new(Self { clock, random, trace, oracles, moods, received, watched })
+    pub fn new(random: Arc<SeededRandom>, monitor: Monitor) -> Arc<Self> {
+        Arc::new(Self { link: Link::new(random), model: SmsSimulator::new(), accounts: Mutex::default(), monitor })
     }
 
-    /// A mood holds from now on; gives its number.
-    pub fn begin(&self, mood: Mood) -> u64 {
-        self.moods.begin(mood)
-    }
-
-    /// It holds no more.
-    pub fn end(&self, number: u64) {
-        self.moods.end(number);
-    }
-
-    /// Texts received, and how many of them came again.
+    /// Returns the connector with which a node of `province` opens SMPP sessions.
     #[must_use]
-    pub fn received(&self) -> (usize, usize) {
-        let received = self.received.lock();
-        (received.len(), received.values().filter(|times| **times > 1).count())
+    pub fn smpp(self: &Arc<Self>, province: ProvinceId) -> OpenCentre {
+        let account =
+            self.accounts.lock().entry(province).or_insert_with(|| SmscAccount::new(Manner::Messages)).clone();
+        let smsc = self.clone();
+        Arc::new(move |seams: &Seams| -> Arc<dyn MessageCentre> {
+            let bound_at = watch::Sender::new(Some(seams.clock.monotonic()));
+            Arc::new(Session { smsc: smsc.clone(), account: account.clone(), bound_at })
+        })
     }
 
-    /// True when a text has come.
+    /// Returns `true` if no accepted message waits for delivery.
     #[must_use]
-    pub fn has(&self, message_id: &str) -> bool {
-        self.received.lock().contains_key(message_id)
+    pub fn is_idle(&self) -> bool {
+        self.accounts.lock().values().all(|account| account.is_idle())
     }
 
-    /// Texts to this number are kept from now on.
-    pub fn watch(&self, msisdn: &str) {
-        self.watched.lock().entry(msisdn.to_owned()).or_default();
-    }
-
-    /// The texts to a number that is watched, each once, the oldest first.
-    #[must_use]
-    pub fn texts_to(&self, msisdn: &str) -> Vec<String> {
-        self.watched.lock().get(msisdn).cloned().unwrap_or_default()
-    }
-
-    /// The way to it.
-    #[must_use]
-    pub fn gateway(self: &Arc<Self>) -> Arc<dyn SmsGateway> {
-        Arc::new(Gateway(self.clone()))
-    }
-
-    async fn send(&self, texts: Vec<Text>) -> Result<Vec<String>, NoAnswer> {
-        let mood = self.moods.now();
-        self.clock.sleep(Duration::from_millis(self.random.between(1, 20) + mood.late_ms)).await;
-        if self.random.happens(mood.lost) {
-            self.clock.sleep(PATIENCE).await;
-            return Err(SILENCE);
-        }
-        if self.random.happens(mood.refused) {
-            return Err(NoAnswer::Status(503));
-        }
-        let times = 1 + u32::from(self.random.happens(mood.twice));
-        let mut accepted = Vec::new();
-        for text in texts {
-            self.trace.mark(5, text.message_id.as_bytes());
-            self.oracles.see(&Seen::Text { message_id: &text.message_id });
-            let mut received = self.received.lock();
-            let before = received.entry(text.message_id.clone()).or_default();
-            if *before == 0
-                && let Some(watched) = self.watched.lock().get_mut(&text.to)
-            {
-                watched.push(text.text.clone());
-            }
-            *before += times;
-            drop(received);
-            accepted.push(text.message_id);
-        }
-        if self.random.happens(mood.lost) {
-            self.clock.sleep(PATIENCE).await;
-            return Err(SILENCE);
-        }
-        Ok(accepted)
+    /// Records an SMS that has reached its handset through an SMPP session.
+    fn delivered(&self, to: Msisdn, text: String) {
+        self.monitor.report(5, &text, Some(&Seen::SmsDelivered { to, text: &text }));
+        let message_id = format!("smpp-{}", self.model.totals().texts);
+        self.model.accept(vec![sms::Text { message_id, to: to.to_string(), text, language: String::new() }]);
     }
 }
 
-struct Gateway(Arc<SimSmsc>);
-
-impl SmsGateway for Gateway {
+impl SmsGateway for SimSmsc {
     fn send(&self, texts: Vec<Text>) -> BoxFuture<'_, Result<Vec<String>, NoAnswer>> {
-        Box::pin(self.0.send(texts))
+        Box::pin(self.link.post(self.link.profile(), LATENCY_MAX_MS, move |_| {
+            for Text { message_id, .. } in &texts {
+                self.monitor.report(5, message_id, Some(&Seen::Text { message_id }));
+            }
+            self.model.accept(texts.iter().cloned().map(sms::Text::from).collect())
+        }))
     }
 }
 
-impl std::fmt::Debug for SimSmsc {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("SimSmsc")
+/// An SMPP session of one node.
+struct Session {
+    smsc: Arc<SimSmsc>,
+    account: Arc<SmscAccount>,
+    bound_at: watch::Sender<Option<Duration>>,
+}
+
+impl Session {
+    /// Carries a request. TCP never duplicates one, so the duplication rate applies to receipts instead.
+    async fn call<R>(&self, execute: impl Fn(bool) -> R) -> Result<R, Lost> {
+        let link = &self.smsc.link;
+        link.call(FaultProfile { twice: 0, ..link.profile() }, LATENCY_MAX_MS, TIMEOUT, execute).await
+    }
+
+    /// Accepts a message and schedules its delivery, which does not depend on the node staying alive.
+    fn accept(&self, submission: Handed) -> Submitted {
+        let (smsc, account) = (self.smsc.clone(), self.account.clone());
+        let (profile, random) = (smsc.link.profile(), &smsc.link.random);
+        // Short enough for a receipt to overtake the response now and then.
+        let delay = Duration::from_millis(random.between(1, 2 * LATENCY_MAX_MS) + profile.late_ms);
+        let receipts = 1 + u32::from(random.happens(profile.twice));
+        tokio::spawn(async move {
+            tokio::time::sleep(delay).await;
+            if let Some((to, text)) = account.deliver_next(receipts) {
+                smsc.delivered(to, text);
+            }
+        });
+        Submitted::Taken(self.account.accept(submission))
+    }
+}
+
+impl MessageCentre for Session {
+    fn manner(&self) -> Manner {
+        self.account.manner()
+    }
+
+    fn submit(&self, submission: Handed) -> BoxFuture<'_, Result<Submitted, Lost>> {
+        Box::pin(self.call(move |busy| if busy { Submitted::Busy } else { self.accept(submission.clone()) }))
+    }
+
+    fn cancel(&self, source: String, to: Msisdn) -> BoxFuture<'_, Result<Cancelled, Lost>> {
+        Box::pin(self.call(move |_| self.account.delete(&source, to)))
+    }
+
+    fn query(&self, _source: String, id: String) -> BoxFuture<'_, Result<ReceiptFate, Lost>> {
+        Box::pin(self.call(move |_| self.account.status(&id)))
+    }
+
+    fn next(&self) -> BoxFuture<'_, Inbound> {
+        self.account.next()
+    }
+
+    fn open_since(&self) -> watch::Receiver<Option<Duration>> {
+        self.bound_at.subscribe()
     }
 }

@@ -2,17 +2,15 @@
 //! keeps for some subscribers, with the books of the simulator that the program ships, in virtual time.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use mpss_domain::{Money, Msisdn};
 use mpss_gateways::NoAnswer;
 use mpss_gateways::upp::{UppNotice, UppNotices};
-use mpss_runtime::{BoxFuture, Clock};
+use mpss_runtime::BoxFuture;
 use mpss_simulators::upp_accounts::{Purse, Purses};
 use parking_lot::Mutex;
 
-use super::rails::{SimRails, Way};
-use super::{Moods, SILENCE};
+use super::rails::{Peer, SimRails};
 
 /// What the UPP signs its requests with, and is told things with.
 pub(crate) const UPP_KEY: &[u8] = b"the key of unified payments, too";
@@ -54,7 +52,6 @@ pub struct UppOrder {
 #[derive(Debug, Default)]
 pub struct SimUpp {
     pub(super) purses: Mutex<Purses>,
-    pub(super) moods: Moods,
     orders: Mutex<BTreeMap<String, UppOrder>>,
     /// Notices that say something else than the one before.
     contradictions: Mutex<Vec<String>>,
@@ -148,35 +145,10 @@ impl SimUpp {
     }
 }
 
-/// The way of a node that tells the UPP something.
-pub(super) struct ToUpp(pub(super) Arc<SimRails>);
-
-impl ToUpp {
-    async fn take(&self, notice: UppNotice) -> Result<(), NoAnswer> {
-        let rails = &self.0;
-        rails.mark(10, format!("{notice:?}").as_bytes());
-        match rails.way(rails.upp().moods.now(), 60) {
-            Way::Silence { done } => {
-                if done {
-                    rails.upp().take_notice(notice);
-                }
-                rails.clock().sleep(super::PATIENCE).await;
-                Err(SILENCE)
-            }
-            Way::Answer { refused: true, .. } => Err(NoAnswer::Status(500)),
-            Way::Answer { after, times, .. } => {
-                rails.clock().sleep(after).await;
-                for _ in 0..times {
-                    rails.upp().take_notice(notice.clone());
-                }
-                Ok(())
-            }
-        }
-    }
-}
-
-impl UppNotices for ToUpp {
+impl UppNotices for SimRails {
     fn tell(&self, notice: UppNotice, _: u64) -> BoxFuture<'_, Result<(), NoAnswer>> {
-        Box::pin(self.take(notice))
+        self.trace.mark(10, format!("{notice:?}").as_bytes());
+        let link = self.link(Peer::Upp);
+        Box::pin(link.post(link.profile(), 60, move |_| self.upp().take_notice(notice.clone())))
     }
 }

@@ -4,13 +4,13 @@
 use mpss_core::amount::yuan;
 use mpss_domain::products::Application;
 use mpss_runtime::Random;
+use mpss_simulators::sp::amount_due;
 use serde_json::json;
 
 use super::cards::Bought;
 use super::flows::Flow;
 use super::scene::PRICE;
 use super::subscriber_workload::Living;
-use crate::outside::due_on;
 use crate::world::SeededRandom;
 
 /// Turns in which a bill is paid, in parts of a million.
@@ -53,7 +53,7 @@ impl Living {
         let fen = if random.happens(40_000) { 0 } else { 1 + number * 37 % PRICE.unsigned_abs() };
         // Four families, who pay for each other now and then.
         let number = format!("F{}-{number}-{fen}", number % FAMILIES);
-        let due = due_on(&number).unwrap_or(1);
+        let due = amount_due(&number).map_or(1, i64::from);
         if random.happens(700_000) {
             let path = format!("/v1/products/{}/bill?number={number}", goods.product);
             self.look(Flow::Bills, asked, path).await;

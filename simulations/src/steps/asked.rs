@@ -179,7 +179,6 @@ impl Cast {
         }
         let home = home.ok_or_else(|| format!("where does {name} live? open {name} in=44"))?;
         let msisdn = self.free_number(home)?;
-        self.session.country().smsc().watch(&msisdn.to_string());
         let subscriber = Subscriber { msisdn: msisdn.to_string(), home, account: String::new() };
         self.subscribers.insert(name.to_owned(), subscriber.clone());
         Ok(subscriber)

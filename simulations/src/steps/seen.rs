@@ -67,7 +67,7 @@ impl Cast {
     }
 
     fn was_told(&self, name: &str, words: &str) -> Result<(), String> {
-        let texts = self.session.country().smsc().texts_to(&self.subscriber(name)?.msisdn);
+        let texts = self.session.country().smsc().model.texts_to(&self.subscriber(name)?.msisdn);
         let is_there = texts.iter().any(|text| text.contains(words));
         if is_there { Ok(()) } else { Err(format!("{name} was told: {texts:#?}")) }
     }
