@@ -126,6 +126,9 @@ fn steps_expect_and_name_the_line_that_is_not_as_expected() {
         code == Some(1) && told.contains("line 3: account alice") && told.contains("balance is 5.00, not 6.00"),
         "{told}"
     );
+    let smaller = folder.path().join("smaller.toml").display().to_string();
+    let shrunk = passes(&["shrink", &path.display().to_string(), "--seed", "1", "--runs", "12", "--to", &smaller]);
+    assert!(shrunk.contains("0 people each"), "{shrunk}");
     let (code, told) = run("open alice in=44\nbuy alice\n");
     assert!(code == Some(2) && told.contains("steps, line 2: buy is none of: open, top-up"), "{told}");
 }

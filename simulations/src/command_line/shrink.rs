@@ -215,7 +215,7 @@ impl Search {
     fn fewer_subscribers(&mut self) {
         loop {
             let people = self.best.workload.people;
-            let fewer = [people / 4, people / 2, people - 1];
+            let fewer = [people / 4, people / 2, people.saturating_sub(1)];
             let candidates = fewer.into_iter().filter(|fewer| (1..people).contains(fewer)).map(|fewer| {
                 let mut candidate = self.best.clone();
                 candidate.workload.people = fewer;
