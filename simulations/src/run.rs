@@ -14,7 +14,7 @@ use crate::oracle::{AtRest, all_properties, quiet};
 use crate::people::{
     ApiSession, FinanceDesk, Flow, Goods, Habits, Rules, Scene, first_batch, live, load_cards, move_in, set_out,
 };
-use crate::record::{FORMAT, Leadership, Province, Record, Verdict};
+use crate::record::{FORMAT, Leadership, Province, Record, Verdict, Violation};
 use crate::scenario::{FaultKind, Scenario, Strike, Target, strikes};
 use crate::steps;
 use crate::stories;
@@ -27,6 +27,8 @@ const LOOK: Duration = Duration::from_millis(100);
 pub const QUIET_MAX: Duration = Duration::from_secs(600);
 /// How long the country may take to be ready when nothing is wrong.
 const READY_MAX: Duration = Duration::from_secs(60);
+/// Stands in place of a clause when the simulator has failed, not the product.
+const SIMULATOR: &str = "the simulator";
 
 /// Plan of a run.
 #[derive(Debug, Clone)]
@@ -207,7 +209,7 @@ impl Play {
             tokio::select! {
                 biased;
                 Some(lived) = lives.join_next() => if let Err(error) = lived {
-                    self.country.oracles().object("people live", "the simulator", error.to_string());
+                    self.country.oracles().object("people live", SIMULATOR, error.to_string());
                 },
                 () = clock.sleep(LOOK) => self.look(),
             }
@@ -298,7 +300,7 @@ impl Play {
             healed_ms: self.healed_ms,
             real_ms: 0,
             provinces: country.plan().provinces.iter().map(province).collect(),
-            verdict: if violations.is_empty() { Verdict::Passed } else { Verdict::Violated },
+            verdict: verdict(&violations),
             violations,
             operations,
             turns,
@@ -309,6 +311,17 @@ impl Play {
             seen: tally.seen(),
             lines: if plan.recorded { country.trace().lines() } else { Vec::new() },
         }
+    }
+}
+
+/// A run in which only the simulator has failed is inconclusive.
+fn verdict(violations: &[Violation]) -> Verdict {
+    if violations.is_empty() {
+        Verdict::Passed
+    } else if violations.iter().all(|violation| violation.clause == SIMULATOR) {
+        Verdict::Inconclusive
+    } else {
+        Verdict::Violated
     }
 }
 

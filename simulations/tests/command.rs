@@ -50,6 +50,13 @@ fn a_run_is_recorded_drawn_and_explained() {
 }
 
 #[test]
+fn sweep_without_required_coverage_exits_2() {
+    let output = simulate(&["sweep", "calm", "--seeds", "1..1", "--seconds", "1", "--provinces", "44"]);
+    assert_eq!(output.status.code(), Some(2));
+    assert!(String::from_utf8_lossy(&output.stdout).contains("inconclusive  never seen"));
+}
+
+#[test]
 fn a_scenario_of_its_own_is_read_from_a_file() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("mine.toml").display().to_string();

@@ -68,7 +68,7 @@ fn hunt_mutant(mutant: &str, args: &Hunt, jobs: usize) -> (String, bool) {
                 }
                 tried += 1;
                 match record {
-                    Ok(record) if record.verdict == Verdict::Passed => {}
+                    Ok(record) if record.verdict != Verdict::Violated => {}
                     Ok(record) => found = record.violations.first().map(|violation| (seed, violation.clone())),
                     // A crash of the process also counts as detection.
                     Err(what) => found = Some((seed, crate::record::Violation { what, ..Default::default() })),

@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 use super::apart::{self, Outcome};
 use super::arguments::Pinned;
-use super::exit_code::{INCONCLUSIVE, PASSED, VIOLATED};
+use super::exit_code::{self, INCONCLUSIVE, PASSED};
 use super::progress::Progress;
 use super::seeds::Seeds;
 use super::words;
@@ -70,7 +70,7 @@ pub(super) fn run(args: &Pinned) -> Result<u8, String> {
         return match record {
             Ok(record) => {
                 print!("{}", words::format_record(&record));
-                Ok(VIOLATED)
+                Ok(exit_code::of(record.verdict))
             }
             Err(what) => {
                 println!("{what}");

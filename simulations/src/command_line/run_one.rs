@@ -1,10 +1,8 @@
 //! The `run` subcommand: runs one seed in this process.
 
 use super::arguments::Run;
-use super::exit_code::{INCONCLUSIVE, PASSED, VIOLATED};
 use super::progress::real_time;
-use super::{Entropy, mutants, outputs, words};
-use crate::record::Verdict;
+use super::{Entropy, exit_code, mutants, outputs, words};
 use crate::report::{html, json};
 use crate::run::{RunPlan, run as play};
 
@@ -50,11 +48,7 @@ pub(super) fn run(args: &Run, entropy: Entropy) -> Result<u8, String> {
     } else {
         print!("{}", words::format_record(&record));
     }
-    Ok(match record.verdict {
-        Verdict::Passed => PASSED,
-        Verdict::Violated => VIOLATED,
-        Verdict::Inconclusive => INCONCLUSIVE,
-    })
+    Ok(exit_code::of(record.verdict))
 }
 
 fn command_line(args: &Run, seed: u64) -> String {

@@ -2,7 +2,7 @@
 
 use super::apart::{self, Outcome};
 use super::arguments::Sweep;
-use super::exit_code::{INCONCLUSIVE, PASSED, VIOLATED};
+use super::exit_code::{self, INCONCLUSIVE, PASSED};
 use super::progress::Progress;
 use super::{outputs, shrink, words};
 use crate::record::Verdict;
@@ -63,13 +63,13 @@ pub(super) fn run(args: &Sweep) -> Result<u8, String> {
         Some((seed, Ok(record))) => {
             progress.end_line();
             print!("{}", words::format_record(&record));
-            if let Some(dir) = &args.shrink_to {
+            if let Some(dir) = args.shrink_to.as_ref().filter(|_| record.verdict == Verdict::Violated) {
                 let file = dir.join(format!("{}-{seed}.toml", scenario.name));
                 let (scenario, jobs) = (&scenario, args.jobs);
                 let failing = shrink::Failing { scenario, seed, mutant: None, runs: shrink::DEFAULT_RUNS, jobs };
                 shrink::shrink(failing, &file)?;
             }
-            return Ok(VIOLATED);
+            return Ok(exit_code::of(record.verdict));
         }
         None => {}
     }
