@@ -12,10 +12,11 @@ use mpss_domain::ProvinceId;
 use mpss_routing::http::NoReply;
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::Clock;
+use mpss_secrets::message_signature::Signature;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
-use super::{Ack, Told};
+use super::{Ack, Told, sp_signing};
 use crate::country::{Country, name_of};
 use crate::record::{Ending, Operation};
 use crate::world::SeededRandom;
@@ -57,6 +58,8 @@ pub enum Body {
     Json(Value),
     /// JSON, signed with somebody's key.
     Signed(&'static [u8], Value),
+    /// JSON, signed by the SP with this id.
+    FromSp(String, Value),
     /// Anything, with its media type.
     Other(&'static str, Bytes),
 }
@@ -178,7 +181,9 @@ impl ApiSession {
     async fn try_once(&self, node: &str, question: &Question) -> Result<PeerReply, NoReply> {
         let (media, body) = match &question.body {
             Body::Nothing => ("application/json", Bytes::new()),
-            Body::Json(value) | Body::Signed(_, value) => ("application/json", Bytes::from(value.to_string())),
+            Body::Json(value) | Body::Signed(_, value) | Body::FromSp(_, value) => {
+                ("application/json", Bytes::from(value.to_string()))
+            }
             Body::Other(media, bytes) => (*media, bytes.clone()),
         };
         let mut headers = vec![("content-type".to_owned(), media.to_owned())];
@@ -193,7 +198,11 @@ impl ApiSession {
         let (method, path) = (question.method.to_owned(), question.path.clone());
         let user = USERS.iter().find(|user| user.name == question.who);
         headers.extend(user.map(|user| development::authorization(user.token)));
-        let call = PeerCall { method, path, headers, body };
+        let mut call = PeerCall { method, path, headers, body };
+        if let Body::FromSp(sp, _) = &question.body {
+            let signature = Signature::draw(self.country.clock().wall_ms() / 1_000, &*self.random);
+            sp_signing::sign(&mut call, node, sp, &signature);
+        }
         let (link, url) = (&self.country.network().link(STREET), &format!("http://{node}:80"));
         let transport = move |call| async move { link.ask(url, &call, TRY_MAX).await };
         let login = self.logins.lock().get(&question.who).map(|login| (login.password, login.session.clone()));

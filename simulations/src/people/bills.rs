@@ -29,19 +29,9 @@ impl Living {
             return;
         }
         let (paid, due) = random.pick(&self.bills).clone();
-        let (path, body) = match random.below(3) {
-            0 => (format!("/v1/orders/{}/reversal", paid.order), json!({ "reason": "buyer asked" })),
-            1 => {
-                let body = json!({ "amount": yuan(due), "reason": "buyer asked" });
-                (format!("/v1/orders/{}/refunds", paid.order), body)
-            }
-            // A bill goes back whole.
-            _ => {
-                let body = json!({ "amount": yuan((due / 2).max(1)), "reason": "buyer asked" });
-                (format!("/v1/orders/{}/refunds", paid.order), body)
-            }
-        };
-        self.change(Flow::Bills, paid.serving, "POST", path, key, body).await;
+        // A refund of half is refused, because a bill is refunded whole.
+        let fen = *random.pick(&[None, Some(due), Some((due / 2).max(1))]);
+        self.request_return(Flow::Bills, (paid.serving, &paid.order), fen, key).await;
     }
 
     async fn pay_bill(&mut self, key: &str, random: &SeededRandom) {

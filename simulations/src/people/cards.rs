@@ -1,7 +1,6 @@
 //! Buyers of PIN cards: they look at what they bought, now and then twice or at two places at once, are
 //! asked for it by somebody who is not the buyer, and some want their money back, in time or too late.
 
-use mpss_core::amount::yuan;
 use mpss_domain::ProvinceId;
 use mpss_domain::products::Application;
 use mpss_runtime::Random;
@@ -91,13 +90,7 @@ impl Living {
 
     /// Has so many pieces of an order refunded, or the whole of it reversed.
     pub(super) async fn ask_back(&self, flow: Flow, bought: &Bought, pieces: Option<u32>, key: &str) -> Option<Answer> {
-        let (path, body) = match pieces {
-            None => (format!("/v1/orders/{}/reversal", bought.order), json!({ "reason": "buyer asked" })),
-            Some(many) => {
-                let body = json!({ "amount": yuan(PRICE * i64::from(many)), "reason": "buyer asked" });
-                (format!("/v1/orders/{}/refunds", bought.order), body)
-            }
-        };
-        self.change(flow, bought.serving, "POST", path, key, body).await
+        let fen = pieces.map(|many| PRICE * i64::from(many));
+        self.request_return(flow, (bought.serving, &bought.order), fen, key).await
     }
 }

@@ -25,6 +25,7 @@ mod proposals;
 mod recharge;
 mod scene;
 mod shopping;
+mod sp_signing;
 mod subscriber_workload;
 mod tickets;
 mod upp;

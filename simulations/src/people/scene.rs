@@ -7,6 +7,7 @@ use mpss_routing::subscribers_of;
 use serde_json::{Value, json};
 
 use super::api_session::{Answer, ApiSession, Body, Question};
+use super::sp_signing;
 
 /// Everybody's first payment password.
 pub(crate) const PASSWORD: &str = "482913";
@@ -86,6 +87,7 @@ pub async fn set_out(
 ) -> Result<Goods, String> {
     let sp = json!({ "name": name, "notice_url": format!("http://{name}") });
     let sp = must(session, province, "/v1/sps", &format!("sp-{province}-{name}"), sp).await?.text("sp_id");
+    must(session, province, &format!("/v1/sps/{sp}/keys"), &format!("key-{sp}"), sp_signing::key_request(&sp)).await?;
     let terms = json!({
         "sp_id": sp, "title": name, "application": application.name(), "scope": scope, "price": yuan(PRICE),
         "delivery_deadline_ms": DELIVERY_DEADLINE_MS,

@@ -11,6 +11,7 @@ use mpss_domain::ProvinceId;
 use mpss_domain::products::Application;
 use mpss_runtime::{Clock, Random};
 use serde_json::{Value, json};
+use xxhash_rust::xxh3::xxh3_64;
 
 use super::api_session::{Answer, ApiSession, Body, Question};
 use super::cards::Bought;
@@ -456,13 +457,32 @@ impl Living {
             return;
         }
         let (serving, order) = random.pick(&self.bought).clone();
-        let (path, body) = if flow == Flow::Reversal {
-            (format!("/v1/orders/{order}/reversal"), json!({ "reason": "buyer asked" }))
-        } else {
-            let amount = yuan(i64::try_from(random.between(1, 120)).unwrap_or(1));
-            (format!("/v1/orders/{order}/refunds"), json!({ "amount": amount, "reason": "buyer asked" }))
+        let fen = (flow != Flow::Reversal).then(|| i64::try_from(random.between(1, 120)).unwrap_or(1));
+        self.request_return(flow, (serving, &order), fen, key).await;
+    }
+
+    /// Requests a refund of `fen`, or a reversal for `None`. The key decides who sends it: the order's SP, with a
+    /// signature, or a staff user, whose request needs approval.
+    pub(super) async fn request_return(
+        &self,
+        flow: Flow,
+        (serving, order): (ProvinceId, &str),
+        fen: Option<i64>,
+        key: &str,
+    ) -> Option<Answer> {
+        let (action, body) = match fen {
+            None => ("reversal", json!({ "reason": "buyer asked" })),
+            Some(fen) => ("refunds", json!({ "amount": yuan(fen), "reason": "buyer asked" })),
         };
-        self.change(flow, serving, "POST", path, key, body).await;
+        let Some(sp) = self.sold_by.get(order).filter(|_| xxh3_64(key.as_bytes()).is_multiple_of(2)) else {
+            return self.change(flow, serving, "POST", format!("/v1/orders/{order}/{action}"), key, body).await;
+        };
+        let (path, body) = (format!("/v1/sp/orders/{order}/{action}"), Body::FromSp(sp.clone(), body));
+        let answer = self.session.ask(&self.question(flow, serving, "POST", path, key, body)).await?;
+        if answer.is_done() {
+            self.session.country().tally().count("requests signed by SPs");
+        }
+        Some(answer)
     }
 
     /// One of my bets has won, or so the SP says: it gives a prize, now and then twice or under two

@@ -297,6 +297,8 @@ impl Reference {
             }
 
             Verb::AdmitSp(command::AdmitSp { name, notice_url }) => Ok(self.admit_sp(name, notice_url)),
+            // The model keeps no keys, and assumes that each is valid and new.
+            Verb::SetSpKey(key) => self.sps.get(&key.sp).map(|_| Outcome::Sp(key.sp)).ok_or(Refusal::SpNotFound),
             Verb::SetSpSuspended(command::SetSpSuspended { sp, suspended }) => self.set_sp_suspended(*sp, *suspended),
             Verb::UploadProduct(upload) => match upload.target {
                 command::UploadTarget::New => self.upload(None, &upload.terms),

@@ -30,7 +30,7 @@ fn needs_approval(verb: &Verb) -> bool {
         Verb::SetSpSuspended(request) => !request.suspended,
         Verb::PermitGroupChange(request) => request.of_members,
         Verb::ReverseOrder(_) | Verb::RefundOrder(_) | Verb::RecordDeliveries(_) | Verb::RecordShipment(_) => true,
-        Verb::AdmitSp(_) | Verb::SetPolicy(_) | Verb::SetBillPolicy(_) => true,
+        Verb::AdmitSp(_) | Verb::SetSpKey(_) | Verb::SetPolicy(_) | Verb::SetBillPolicy(_) => true,
         Verb::InstallNumberPlan(_) | Verb::PortNumber(_) => true,
         _ => false,
     }

@@ -12,6 +12,14 @@ fn sweep(scenario: &str, last: u64, model_percent_min: u64) {
     let report = passes(&["sweep", scenario, "--seeds", &format!("1..{last}"), "--require", "nothing"]);
     assert!(report.contains(&format!("\n{last} seeds, 0 violations")), "{report}");
     assert_model_compared(&report, model_percent_min);
+    assert_production_features_ran(&report);
+}
+
+/// Asserts that the sweep exercised what a production configuration turns on.
+fn assert_production_features_ran(report: &str) {
+    for counter in ["requests signed by SPs"] {
+        assert!(count(report, counter) > 0, "{counter}: {report}");
+    }
 }
 
 /// Asserts that the reference model compared some log entries, and at least this share of them. The share is 0 for scenarios
