@@ -39,6 +39,8 @@ pub(super) fn of(country: &Country, name: &str, machine: &Machine) -> Settings {
     line(format!("password.peppers.1 = \"{}\"", "5a".repeat(32)));
     line(format!("seal.keys.1 = \"{:02x}{}\"", machine.province.code(), "4d".repeat(31)));
     line(format!("accounting.sign_key = \"{:02x}{}\"", machine.province.code(), "7e".repeat(31)));
+    line(format!("audit.key = \"{:02x}{}\"", machine.province.code(), "a7".repeat(31)));
+    line("audit.checkpoint_ms = 15000".to_owned());
     line(format!("vault.key = \"{}\"", hex(&VAULT_KEY)));
     if country.plan().upp_accounts.contains(&machine.province) {
         line(format!("upp.door_key = \"{}\"", hex(UPP_KEY)));

@@ -128,6 +128,10 @@ impl Milestones {
                     self.open.insert(province);
                     self.order_moved(*order, *event, record.at, takeover_ms);
                 }
+                JournalBody::Audited { .. } => self.tally.count("audit records"),
+                JournalBody::Checkpointed { checkpoint, .. } if checkpoint.keys.len() > 1 => {
+                    self.tally.count("audit checkpoints cosigned");
+                }
                 JournalBody::Posted { reason: PostingReason::TransferReturned(_), .. } => {
                     self.tally.see("transfer came back");
                 }

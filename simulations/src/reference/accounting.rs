@@ -17,6 +17,7 @@ impl Reference {
                     self.add_to_books(postings)
                 }
                 JournalBody::Audited { .. }
+                | JournalBody::Checkpointed { .. }
                 | JournalBody::Charged(_)
                 | JournalBody::Cleared(_)
                 | JournalBody::DayCut(_)

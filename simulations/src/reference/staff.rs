@@ -23,6 +23,7 @@ pub(super) struct ApprovalRequest {
 /// Returns `true` for commands that change only users, tokens and the audit log. None of them issues an id.
 pub(super) const fn is_unmodelled(verb: &Verb) -> bool {
     matches!(verb, Verb::ChangePerson(_) | Verb::RecoverPerson(_) | Verb::MakeToken(_) | Verb::NoteActs(_))
+        || matches!(verb, Verb::RecordCheckpoint(_) | Verb::WitnessTree(_))
 }
 
 fn needs_approval(verb: &Verb) -> bool {

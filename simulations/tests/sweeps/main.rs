@@ -17,7 +17,7 @@ fn sweep(scenario: &str, last: u64, model_percent_min: u64) {
 
 /// Asserts that the sweep exercised what a production configuration turns on.
 fn assert_production_features_ran(report: &str) {
-    for counter in ["requests signed by SPs"] {
+    for counter in ["requests signed by SPs", "audit records", "audit checkpoints cosigned"] {
         assert!(count(report, counter) > 0, "{counter}: {report}");
     }
 }
