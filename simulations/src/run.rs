@@ -77,7 +77,7 @@ async fn play(plan: &RunPlan) -> Record {
         // A program of before can not open an account there.
         upp_accounts: plan.scenario.upp_accounts().collect(),
         upgraded,
-        hot_ms: plan.scenario.topology.hot_ms.unwrap_or_default(),
+        hot_ms: plan.scenario.topology.hot_ms,
         recorded: plan.recorded,
         echo: plan.echo,
     };

@@ -77,9 +77,7 @@ impl Twins {
     fn count(&self, entry: &AppliedEntry<'_>) {
         for (command, reply) in entry.batch.commands.iter().zip(entry.replies) {
             match (&command.verb, &reply.outcome) {
-                (Verb::Recall(recall), Outcome::Done) => {
-                    self.tally.add("cold rows: recalled", recall.proofs.len() as u64)
-                }
+                (Verb::Recall(recall), Outcome::Done) => self.tally.add("rows recalled", recall.proofs.len() as u64),
                 (Verb::Recall(_), _) => self.tally.count("cold rows: proofs refused"),
                 (_, Outcome::NotInMemory) => self.tally.count("cold rows: commands sent back for rows"),
                 _ => {}
@@ -90,7 +88,8 @@ impl Twins {
             match **cold {
                 ColdRecord::Page(..) => self.tally.count("cold rows: pages"),
                 ColdRecord::Late { .. } => self.tally.count("cold rows: left late or again"),
-                ColdRecord::Block(..) | ColdRecord::Serials(_) => {}
+                ColdRecord::Block(..) => self.tally.count("blocks evicted"),
+                ColdRecord::Serials(_) => {}
             }
         }
     }

@@ -67,9 +67,9 @@ pub struct Topology {
     /// Codes of the provinces whose virtual accounts the UPP keeps.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub upp_accounts: Vec<String>,
-    /// Time after which completed rows are evicted from memory, in virtual ms. `None` disables eviction.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub hot_ms: Option<u64>,
+    /// Time after which completed rows are evicted from memory, in virtual ms. 0 disables eviction, and a
+    /// crash then loses the replica's journal store.
+    pub hot_ms: u64,
 }
 
 impl Default for Topology {
@@ -78,7 +78,7 @@ impl Default for Topology {
             provinces: ["11", "44", "51"].map(str::to_owned).to_vec(),
             replicas: 3,
             upp_accounts: Vec::new(),
-            hot_ms: None,
+            hot_ms: 3_000,
         }
     }
 }
@@ -327,8 +327,8 @@ impl Scenario {
                 return Err(invalid(key, "nobody lives at the national platform"));
             }
         }
-        if self.topology.hot_ms.is_some_and(|ms| !(1_000..=86_400_000).contains(&ms)) {
-            return Err(invalid("topology.hot_ms", "1000 to 86400000"));
+        if !matches!(self.topology.hot_ms, 0 | 1_000..=86_400_000) {
+            return Err(invalid("topology.hot_ms", "1000 to 86400000, or 0 for no eviction"));
         }
         if ![1, 3, 5].contains(&self.topology.replicas) {
             return Err(invalid("topology.replicas", format!("{} is not 1, 3 or 5", self.topology.replicas)));

@@ -17,7 +17,9 @@ fn sweep(scenario: &str, last: u64, model_percent_min: u64) {
 
 /// Asserts that the sweep exercised what a production configuration turns on.
 fn assert_production_features_ran(report: &str) {
-    for counter in ["requests signed by SPs", "audit records", "audit checkpoints cosigned"] {
+    for counter in
+        ["requests signed by SPs", "audit records", "blocks evicted", "rows recalled", "audit checkpoints cosigned"]
+    {
         assert!(count(report, counter) > 0, "{counter}: {report}");
     }
 }
@@ -36,7 +38,7 @@ fn every_fault_at_full_length_violates_no_property() {
 
 #[test]
 fn eviction_to_disk_violates_no_property() {
-    sweep("cold-rows", 3, 0);
+    sweep("cold-rows", 3, 100);
 }
 
 #[test]
