@@ -428,7 +428,7 @@ fn every_operation_has_an_act_and_a_door_and_every_act_an_operation() {
     let mut used = BTreeSet::new();
     for (path, method, operation) in operations(&described()) {
         let has_all = operation["x-mpss-door"][0].is_string() && operation["security"].is_array();
-        assert!(has_all, "{method} {path} needs a line in http/access/operations.rs");
+        assert!(has_all, "{method} {path} has no listener or no security scheme");
         used.extend(operation["x-mpss-act"].as_array().unwrap().iter().map(|act| act.as_str().unwrap().to_owned()));
     }
     assert_eq!(used, mpss_domain::staff::Act::ALL.iter().map(|act| act.rule().name.to_owned()).collect());
