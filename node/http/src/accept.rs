@@ -8,34 +8,34 @@ use mpss_runtime::real::handshake::{Certified, Greeter, Stream};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 
-/// A listening socket. A type parameter and not an object: what is read and written on a connection
-/// must cost nothing more than on the socket itself.
+/// A listening socket. Used as a type parameter, not as a trait object, so that connection I/O needs no dynamic
+/// dispatch.
 pub trait Accept: Send + 'static {
-    /// One connection.
+    /// The connection type.
     type Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static;
 
-    /// The next connection. Dropping the future loses none.
+    /// Accepts the next connection. Cancel safe.
     fn accept(&mut self) -> impl Future<Output = io::Result<(Self::Stream, OtherEnd)>> + Send;
 }
 
-/// The known facts about the other end of a connection. Each request on it has them as extensions.
+/// The remote end of a connection. The server adds its fields to each request as extensions.
 #[derive(Debug, Clone, Default)]
 pub struct OtherEnd {
-    /// Its address.
+    /// Remote IP address, if known.
     pub address: Option<From>,
-    /// The holder of its certificate.
+    /// Identity in the client certificate, if one was presented.
     pub holder: Option<Certified>,
 }
 
-/// Who is at the other end of the connection that a request came on; with each request where it is known.
+/// Request extension: the remote IP address of the connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct From(pub IpAddr);
 
-/// With each request at a door that speaks TLS alone: its URLs begin with `https`.
+/// Request extension: the listener accepts only TLS, so its URLs begin with `https`.
 #[derive(Debug, Clone, Copy)]
 pub struct OverTls;
 
-/// With each answer to a caller that has proved who it is: the connection is no stranger's.
+/// Response extension: the caller is authenticated, so its connection is exempt from the per-address limit.
 #[derive(Debug, Clone, Copy)]
 pub struct Proved;
 
@@ -44,7 +44,7 @@ impl Accept for TcpListener {
 
     async fn accept(&mut self) -> io::Result<(TcpStream, OtherEnd)> {
         let (stream, address) = Self::accept(self).await?;
-        // Without this, small answers wait 40 ms for the caller's acknowledgement.
+        // Otherwise Nagle's algorithm delays small responses by 40 ms.
         if let Err(error) = stream.set_nodelay(true) {
             tracing::debug!(%error, "TCP_NODELAY was not set");
         }
@@ -61,7 +61,8 @@ impl Accept for Greeter {
     }
 }
 
-/// One IPv6 caller has a whole /64.
+/// Returns the key under which limits count `address`. All IPv6 addresses of one /64 share a key, as do unknown
+/// addresses.
 pub fn key_of_address(address: Option<IpAddr>) -> u64 {
     match address.map(|address| address.to_canonical()) {
         Some(IpAddr::V4(address)) => address.to_bits().into(),

@@ -26,7 +26,8 @@ pub struct ActTaken {
     log_index: u64,
 }
 
-/// The answer to an act that was not refused.
+/// Returns the response to an operation that was not refused: 202 if it awaits approval, otherwise 200. `secret` is
+/// omitted from a replayed response.
 pub fn taken(reply: &Reply, secret: Option<String>) -> Response {
     let done =
         ActTaken { status: "done", act_id: None, secret: secret.filter(|_| !reply.replayed), log_index: reply.index };

@@ -1,5 +1,5 @@
-//! Places of a listener, one for each connection. While all are taken, connections on which nobody asks give theirs to
-//! whoever comes next, longest idle first.
+//! Connection limit of a listener. Each connection holds one slot. When all slots are in use, the longest-idle
+//! connections are closed to admit new ones.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,122 +10,130 @@ use mpss_runtime::Clock;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 
-/// Idle time from which a connection may have to make room: a first request comes right behind its connection.
-const MAKES_ROOM_AFTER: Duration = Duration::from_millis(200);
-/// Pause before idle connections are looked for again: those that were found may still be closing.
-const PAUSE: Duration = Duration::from_millis(20);
-/// One in so many places is freed at once, so that a crowd does not cost a look at all connections for each caller.
-const FREED_AT_ONCE: usize = 32;
+/// Minimum idle time before a connection may be evicted. Gives a new connection time to send its first request.
+const EVICTABLE_AFTER: Duration = Duration::from_millis(200);
+/// Minimum interval between scans for idle connections; evicted connections may still be closing.
+const SCAN_INTERVAL: Duration = Duration::from_millis(20);
+/// One scan evicts up to this fraction (1/N) of the slots, so that a burst does not cost one scan per new connection.
+const EVICTION_DIVISOR: usize = 32;
 
-/// The places of one listener.
-pub(super) struct Places {
+/// The connection slots of one listener.
+pub(super) struct ConnectionLimit {
     free: Arc<Semaphore>,
-    all: usize,
+    capacity: usize,
     clock: Arc<dyn Clock>,
     next: AtomicU64,
-    /// Monotonic time at which idle connections were looked for last, in ms.
-    looked_at_ms: AtomicU64,
-    taken: Mutex<BTreeMap<u64, Arc<Progress>>>,
-    /// Standing connections without a credential, by address.
-    strangers: Mutex<BTreeMap<u64, usize>>,
+    /// Monotonic time of the last scan for idle connections, in ms.
+    scanned_at_ms: AtomicU64,
+    connections: Mutex<BTreeMap<u64, Arc<Progress>>>,
+    /// Number of long-lived unauthenticated connections, by address key.
+    unauthenticated: Mutex<BTreeMap<u64, usize>>,
 }
 
-/// A place without a connection.
-pub(super) struct Free(OwnedSemaphorePermit);
+/// A slot that is reserved for the next connection.
+pub(super) struct FreeSlot(OwnedSemaphorePermit);
 
-/// The place of one connection, until it is dropped.
-pub(super) struct Place {
-    places: Arc<Places>,
+/// The slot of one connection. Released on drop.
+pub(super) struct Slot {
+    limit: Arc<ConnectionLimit>,
     number: u64,
     progress: Arc<Progress>,
-    /// The address whose share it takes up.
-    stranger: Option<u64>,
+    /// The address key that this connection is counted under while it is unauthenticated.
+    counted_address: Option<u64>,
     _permit: OwnedSemaphorePermit,
 }
 
-impl Places {
-    pub(super) fn new(all: usize, clock: Arc<dyn Clock>) -> Arc<Self> {
-        let (next, looked_at_ms, taken, strangers) = Default::default();
-        Arc::new(Self { free: Arc::new(Semaphore::new(all)), all, clock, next, looked_at_ms, taken, strangers })
+impl ConnectionLimit {
+    pub(super) fn new(capacity: usize, clock: Arc<dyn Clock>) -> Arc<Self> {
+        let (next, scanned_at_ms, connections, unauthenticated) = Default::default();
+        Arc::new(Self {
+            free: Arc::new(Semaphore::new(capacity)),
+            capacity,
+            clock,
+            next,
+            scanned_at_ms,
+            connections,
+            unauthenticated,
+        })
     }
 
-    /// Waits until a place is free, and keeps it for the next connection.
-    pub(super) async fn free(&self) -> Free {
+    /// Waits until a slot is free and reserves it. Evicts idle connections if none is free.
+    pub(super) async fn free(&self) -> FreeSlot {
         loop {
             if let Ok(permit) = Arc::clone(&self.free).try_acquire_owned() {
-                return Free(permit);
+                return FreeSlot(permit);
             }
-            self.make_room();
+            self.evict_idle();
             tokio::select! {
                 biased;
                 permit = Arc::clone(&self.free).acquire_owned() => {
-                    return Free(permit.expect("the semaphore is never closed"));
+                    return FreeSlot(permit.expect("the semaphore is never closed"));
                 }
-                () = self.clock.sleep(PAUSE) => {}
+                () = self.clock.sleep(SCAN_INTERVAL) => {}
             }
         }
     }
 
-    /// Gives a free place to a connection, which is idle from now on.
-    pub(super) fn take(self: &Arc<Self>, Free(permit): Free) -> Place {
+    /// Assigns a reserved slot to a connection, whose idle time starts now.
+    pub(super) fn take(self: &Arc<Self>, FreeSlot(permit): FreeSlot) -> Slot {
         let number = self.next.fetch_add(1, Ordering::Relaxed);
         let progress = Arc::new(Progress::new(Arc::clone(&self.clock)));
-        self.taken.lock().insert(number, Arc::clone(&progress));
-        Place { places: Arc::clone(self), number, progress, stranger: None, _permit: permit }
+        self.connections.lock().insert(number, Arc::clone(&progress));
+        Slot { limit: Arc::clone(self), number, progress, counted_address: None, _permit: permit }
     }
 
-    /// Completes when all places are free.
+    /// Waits until all slots are free.
     pub(super) async fn empty(&self) {
-        let all = u32::try_from(self.all).unwrap_or(u32::MAX);
-        let _ = self.free.acquire_many(all).await;
+        let capacity = u32::try_from(self.capacity).unwrap_or(u32::MAX);
+        let _ = self.free.acquire_many(capacity).await;
     }
 
-    fn make_room(&self) {
+    fn evict_idle(&self) {
         let now = self.clock.monotonic();
-        let looked_at = Duration::from_millis(self.looked_at_ms.load(Ordering::Relaxed));
-        if now.saturating_sub(looked_at) < PAUSE {
+        let scanned_at = Duration::from_millis(self.scanned_at_ms.load(Ordering::Relaxed));
+        if now.saturating_sub(scanned_at) < SCAN_INTERVAL {
             return;
         }
-        self.looked_at_ms.store(now_ms(self.clock.as_ref()), Ordering::Relaxed);
-        let taken = self.taken.lock();
-        let mut idle: Vec<_> = taken
+        self.scanned_at_ms.store(now_ms(self.clock.as_ref()), Ordering::Relaxed);
+        let connections = self.connections.lock();
+        let mut idle: Vec<_> = connections
             .values()
             .filter_map(|progress| Some((progress.idle_since()?, progress)))
-            .filter(|(since, _)| now.saturating_sub(*since) >= MAKES_ROOM_AFTER)
+            .filter(|(since, _)| now.saturating_sub(*since) >= EVICTABLE_AFTER)
             .collect();
-        let freed = (self.all / FREED_AT_ONCE).max(1);
+        let freed = (self.capacity / EVICTION_DIVISOR).max(1);
         if idle.len() > freed {
             idle.select_nth_unstable_by_key(freed, |(since, _)| *since);
             idle.truncate(freed);
         }
         for (_, progress) in idle {
-            progress.makes_room.notify_one();
+            progress.eviction.notify_one();
         }
     }
 }
 
-impl Place {
-    /// False for a connection without a credential whose address has `share` others of the kind.
+impl Slot {
+    /// Returns `false` if the connection is unauthenticated and `address` already has `share` other such connections.
     pub(super) fn may_stay(&mut self, address: u64, share: usize) -> bool {
-        if self.progress.is_proved.load(Ordering::Relaxed) {
+        if self.progress.is_authenticated.load(Ordering::Relaxed) {
             self.leave_share();
-        } else if self.stranger.is_none() {
-            let mut strangers = self.places.strangers.lock();
-            let count = strangers.entry(address).or_default();
+        } else if self.counted_address.is_none() {
+            let mut unauthenticated = self.limit.unauthenticated.lock();
+            let count = unauthenticated.entry(address).or_default();
             if *count >= share {
                 return false;
             }
             *count += 1;
-            self.stranger = Some(address);
+            self.counted_address = Some(address);
         }
         true
     }
 
     fn leave_share(&mut self) {
-        let Some(address) = self.stranger.take() else { return };
-        let mut strangers = self.places.strangers.lock();
-        if let Some(count @ 2..) = strangers.remove(&address) {
-            strangers.insert(address, count - 1);
+        let Some(address) = self.counted_address.take() else { return };
+        let mut unauthenticated = self.limit.unauthenticated.lock();
+        if let Some(count @ 2..) = unauthenticated.remove(&address) {
+            unauthenticated.insert(address, count - 1);
         }
     }
 
@@ -134,93 +142,93 @@ impl Place {
     }
 }
 
-impl Drop for Place {
+impl Drop for Slot {
     fn drop(&mut self) {
         self.leave_share();
-        self.places.taken.lock().remove(&self.number);
+        self.limit.connections.lock().remove(&self.number);
     }
 }
 
-/// Progress of a connection, for its timeouts.
+/// Activity counters of a connection, used for timeouts and eviction.
 pub(super) struct Progress {
     clock: Arc<dyn Clock>,
-    /// Monotonic time of its beginning, or of the end of its last answer, in ms.
+    /// Monotonic time at which the connection opened or its last response ended, in ms.
     idle_from_ms: AtomicU64,
-    makes_room: Notify,
-    is_proved: AtomicBool,
-    bytes_since_answer: AtomicU64,
-    answers_begun: AtomicU64,
-    answers_ended: AtomicU64,
+    eviction: Notify,
+    is_authenticated: AtomicBool,
+    bytes_since_response: AtomicU64,
+    requests_started: AtomicU64,
+    requests_finished: AtomicU64,
 }
 
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Looked {
-    pub(super) bytes_since_answer: u64,
-    pub(super) answers_begun: u64,
-    pub(super) answers_ended: u64,
+pub(super) struct Counters {
+    pub(super) bytes_since_response: u64,
+    pub(super) requests_started: u64,
+    pub(super) requests_finished: u64,
 }
 
 impl Progress {
     fn new(clock: Arc<dyn Clock>) -> Self {
         let idle_from_ms = AtomicU64::new(now_ms(clock.as_ref()));
-        let (bytes_since_answer, answers_begun, answers_ended) = Default::default();
+        let (bytes_since_response, requests_started, requests_finished) = Default::default();
         Self {
             clock,
             idle_from_ms,
-            makes_room: Notify::new(),
-            is_proved: false.into(),
-            bytes_since_answer,
-            answers_begun,
-            answers_ended,
+            eviction: Notify::new(),
+            is_authenticated: false.into(),
+            bytes_since_response,
+            requests_started,
+            requests_finished,
         }
     }
 
-    pub(super) fn look(&self) -> Looked {
-        Looked {
-            bytes_since_answer: self.bytes_since_answer.load(Ordering::Relaxed),
-            answers_begun: self.answers_begun.load(Ordering::Relaxed),
-            answers_ended: self.answers_ended.load(Ordering::Relaxed),
+    pub(super) fn counters(&self) -> Counters {
+        Counters {
+            bytes_since_response: self.bytes_since_response.load(Ordering::Relaxed),
+            requests_started: self.requests_started.load(Ordering::Relaxed),
+            requests_finished: self.requests_finished.load(Ordering::Relaxed),
         }
     }
 
-    /// Counts what has been read from the caller.
+    /// Records that `bytes` bytes were read from the client.
     pub(super) fn read(&self, bytes: u64) {
-        self.bytes_since_answer.fetch_add(bytes, Ordering::Relaxed);
+        self.bytes_since_response.fetch_add(bytes, Ordering::Relaxed);
     }
 
-    /// Completes when somebody else needs the place more.
-    pub(super) async fn must_make_room(&self) {
-        self.makes_room.notified().await;
+    /// Waits until the connection is chosen for eviction.
+    pub(super) async fn evicted(&self) {
+        self.eviction.notified().await;
     }
 
-    /// Monotonic time since which nothing is asked; `None` while something is, or begins to be.
+    /// Returns the monotonic time since which the connection is idle, or `None` if a request is arriving or in flight.
     fn idle_since(&self) -> Option<Duration> {
-        let now = self.look();
-        let is_idle = now.answers_begun == now.answers_ended && now.bytes_since_answer == 0;
+        let now = self.counters();
+        let is_idle = now.requests_started == now.requests_finished && now.bytes_since_response == 0;
         is_idle.then(|| Duration::from_millis(self.idle_from_ms.load(Ordering::Relaxed)))
     }
 }
 
-/// A request that is being answered.
-pub(super) struct Begun(Arc<Progress>);
+/// A request in flight on a connection. Dropping it makes the connection idle.
+pub(super) struct ActiveRequest(Arc<Progress>);
 
-impl Begun {
-    /// Its caller has shown a credential.
-    pub(super) fn proved(&self) {
-        self.0.is_proved.store(true, Ordering::Relaxed);
+impl ActiveRequest {
+    /// Marks the connection as authenticated.
+    pub(super) fn mark_authenticated(&self) {
+        self.0.is_authenticated.store(true, Ordering::Relaxed);
     }
 
     pub(super) fn new(progress: &Arc<Progress>) -> Self {
-        progress.answers_begun.fetch_add(1, Ordering::Relaxed);
+        progress.requests_started.fetch_add(1, Ordering::Relaxed);
         Self(Arc::clone(progress))
     }
 }
 
-impl Drop for Begun {
+impl Drop for ActiveRequest {
     fn drop(&mut self) {
         self.0.idle_from_ms.store(now_ms(self.0.clock.as_ref()), Ordering::Relaxed);
-        self.0.bytes_since_answer.store(0, Ordering::Relaxed);
-        self.0.answers_ended.fetch_add(1, Ordering::Relaxed);
+        self.0.bytes_since_response.store(0, Ordering::Relaxed);
+        self.0.requests_finished.fetch_add(1, Ordering::Relaxed);
     }
 }
 
@@ -236,34 +244,34 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn an_address_has_its_share_of_connections_without_a_credential() {
-        let places = Places::new(9, Arc::new(TokioClock::new()));
-        let take = async || places.take(places.free().await);
+    async fn unauthenticated_connections_are_limited_per_address() {
+        let limit = ConnectionLimit::new(9, Arc::new(TokioClock::new()));
+        let take = async || limit.take(limit.free().await);
         let (mut one, mut two, mut three) = (take().await, take().await, take().await);
         assert_eq!(
             [one.may_stay(7, 1), one.may_stay(7, 1), two.may_stay(7, 1), take().await.may_stay(8, 1)],
             [true, true, false, true]
         );
-        Begun::new(&one.progress).proved();
+        ActiveRequest::new(&one.progress).mark_authenticated();
         assert_eq!([one.may_stay(7, 1), two.may_stay(7, 1), three.may_stay(7, 1)], [true, true, false]);
         drop(two);
         assert!(three.may_stay(7, 1));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_connection_is_idle_from_its_beginning_and_not_from_that_of_its_place() {
-        let places = Places::new(1, Arc::new(TokioClock::new()));
-        let free = places.free().await;
-        advance(MAKES_ROOM_AFTER * 9).await;
-        let place = places.take(free);
-        let progress = place.progress();
-        assert!(timeout(MAKES_ROOM_AFTER / 2, places.free()).await.is_err());
-        assert!(futures::poll!(std::pin::pin!(progress.must_make_room())).is_pending());
+    async fn idle_time_starts_at_accept_not_at_slot_reservation() {
+        let limit = ConnectionLimit::new(1, Arc::new(TokioClock::new()));
+        let free = limit.free().await;
+        advance(EVICTABLE_AFTER * 9).await;
+        let slot = limit.take(free);
+        let progress = slot.progress();
+        assert!(timeout(EVICTABLE_AFTER / 2, limit.free()).await.is_err());
+        assert!(futures::poll!(std::pin::pin!(progress.evicted())).is_pending());
         tokio::select! {
-            _ = places.free() => panic!("the only place is taken"),
-            made = timeout(MAKES_ROOM_AFTER, progress.must_make_room()) => assert!(made.is_ok()),
+            _ = limit.free() => panic!("the only slot is in use"),
+            result = timeout(EVICTABLE_AFTER, progress.evicted()) => assert!(result.is_ok()),
         }
-        drop(place);
-        assert!(timeout(PAUSE, places.free()).await.is_ok(), "the place is free again");
+        drop(slot);
+        assert!(timeout(SCAN_INTERVAL, limit.free()).await.is_ok(), "the slot is free again");
     }
 }

@@ -1,47 +1,47 @@
-//! Error codes of the edge: stable number, stable name, HTTP status, and whether the same request may succeed later. A
+//! Error codes of the HTTP layer, each with a stable number and name, an HTTP status, and whether it is retryable. A
 //! number is never reused or removed.
 
 macro_rules! edge_codes {
     ($($(#[$doc:meta])* $name:ident = $number:literal $code:literal $status:literal $retry:ident $title:literal $zh:literal;)*) => {
-        /// Error codes of the edge: requests rejected before any business rule is asked.
+        /// Error code of the HTTP layer, as opposed to a business refusal.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum EdgeCode { $($(#[$doc])* $name,)* }
 
         impl EdgeCode {
-            /// Every code, ascending by number.
+            /// All codes, in ascending order of number.
             pub const ALL: &'static [Self] = &[$(Self::$name,)*];
 
-            /// The stable number.
+            /// Returns the stable number.
             #[must_use]
             pub const fn number(self) -> u16 {
                 match self { $(Self::$name => $number,)* }
             }
 
-            /// The stable name.
+            /// Returns the stable name.
             #[must_use]
             pub const fn code(self) -> &'static str {
                 match self { $(Self::$name => $code,)* }
             }
 
-            /// The HTTP status it is answered with.
+            /// Returns the HTTP status.
             #[must_use]
             pub const fn status(self) -> u16 {
                 match self { $(Self::$name => $status,)* }
             }
 
-            /// True when the same request may succeed later without being changed.
+            /// Returns `true` if the unchanged request may succeed later.
             #[must_use]
             pub const fn retryable(self) -> bool {
                 match self { $(Self::$name => edge_codes!(@retry $retry),)* }
             }
 
-            /// One English phrase, the same for every occurrence.
+            /// Returns the English title.
             #[must_use]
             pub const fn title(self) -> &'static str {
                 match self { $(Self::$name => $title,)* }
             }
 
-            /// One Chinese sentence.
+            /// Returns the Chinese title.
             #[must_use]
             pub const fn text_zh(self) -> &'static str {
                 match self { $(Self::$name => $zh,)* }
@@ -55,134 +55,134 @@ macro_rules! edge_codes {
 edge_codes! {
     /// The body is not JSON, or holds more than one value.
     MalformedJson = 100 "malformed_json" 400 never "The body is not one JSON object" "请求体不是有效的 JSON";
-    /// A field, or the body, has another JSON type than it must.
+    /// A field, or the body, has the wrong JSON type.
     WrongType = 101 "wrong_type" 400 never "A value has the wrong JSON type" "字段类型错误";
     /// A required field or query parameter is missing.
     MissingField = 102 "missing_field" 400 never "A required field is missing" "缺少必填字段";
-    /// A field or query parameter that is not known here.
+    /// A field or query parameter is unknown.
     UnknownField = 103 "unknown_field" 400 never "A field is unknown" "未知字段";
     /// A field or query parameter is given twice.
     DuplicateField = 104 "duplicate_field" 400 never "A field is given twice" "字段重复";
-    /// Not an amount in yuan with at most two places, or more than one request may name.
+    /// An amount is not in yuan with at most two decimals, or exceeds the maximum per request.
     InvalidAmount = 105 "invalid_amount" 400 never "An amount is not valid" "金额格式错误";
-    /// Not a subscriber number.
+    /// A value is not a subscriber number.
     InvalidMsisdn = 106 "invalid_msisdn" 400 never "A subscriber number is not valid" "手机号码格式错误";
-    /// Not an identity of the kind that belongs here.
+    /// A value is not an id of the expected kind.
     InvalidId = 107 "invalid_id" 400 never "An id is not valid" "标识格式错误";
-    /// Text that is empty, too long, or holds characters that have no place in it.
+    /// A string is empty, too long, or contains forbidden characters.
     InvalidText = 108 "invalid_text" 400 never "A text is not valid" "文本内容无效";
-    /// Not a time of RFC 3339.
+    /// A value is not an RFC 3339 time.
     InvalidTime = 109 "invalid_time" 400 never "A time is not valid" "时间格式错误";
-    /// Not one of the words that are possible here.
+    /// A value is not one of the allowed choices.
     InvalidChoice = 110 "invalid_choice" 400 never "A value is not one of those allowed" "取值不在允许范围内";
-    /// Not six digits.
+    /// A payment password is not six digits.
     InvalidPassword = 111 "invalid_password" 400 never "A payment password has six digits" "支付密码应为六位数字";
-    /// A whole number outside its bounds.
+    /// An integer is out of range.
     OutOfRange = 112 "out_of_range" 400 never "A number is out of range" "数值超出范围";
-    /// Two fields that exclude each other.
+    /// Two mutually exclusive fields are given.
     ConflictingFields = 113 "conflicting_fields" 400 never "Two fields exclude each other" "字段互相冲突";
-    /// A change that names nothing to change.
+    /// An update names no field to change.
     NothingToChange = 114 "nothing_to_change" 400 never "The request names nothing to change" "没有需要变更的内容";
-    /// Not the URL of a server.
+    /// A value is not an HTTP or HTTPS URL.
     InvalidUrl = 115 "invalid_url" 400 never "A URL is not valid" "网址格式错误";
-    /// Not a cursor that was given out here.
+    /// A pagination cursor was not issued by this endpoint.
     InvalidCursor = 116 "invalid_cursor" 400 never "The cursor is not valid" "分页游标无效";
-    /// The number plan has a line that can not be used.
+    /// The number plan has an invalid line.
     InvalidNumberPlan = 117 "invalid_number_plan" 400 never "The number plan is not valid" "号段表有误";
     /// Two values of a policy contradict each other.
     InvalidPolicy = 118 "invalid_policy" 400 never "The policy contradicts itself" "策略内容自相矛盾";
-    /// A new payment password that is tried first by whoever guesses.
+    /// A new payment password is too easy to guess.
     WeakPassword = 119 "weak_password" 400 never "The payment password is too easy to guess" "支付密码过于简单";
-    /// A change without the caller's request id.
+    /// A write has no idempotency key.
     MissingIdempotencyKey = 120 "missing_idempotency_key" 400 never "The header Idempotency-Key is missing" "缺少 Idempotency-Key 请求头";
-    /// A request id that is not 1 to 64 visible ASCII characters.
+    /// The idempotency key is not 1 to 64 visible ASCII characters.
     InvalidIdempotencyKey = 121 "invalid_idempotency_key" 400 never "The header Idempotency-Key is not valid" "Idempotency-Key 请求头无效";
     /// No resource has this path.
     UnknownRoute = 130 "unknown_route" 404 never "There is no resource at this path" "路径不存在";
-    /// The resource does not take this method.
+    /// The resource does not support the method.
     MethodNotAllowed = 131 "method_not_allowed" 405 never "The method is not allowed here" "不支持该请求方法";
-    /// The body is of another media type than this resource takes.
+    /// The resource does not accept the body's media type.
     UnsupportedMediaType = 132 "unsupported_media_type" 415 never "The media type is not supported" "不支持的内容类型";
-    /// The body is larger than this resource takes.
+    /// The body exceeds the size limit.
     BodyTooLarge = 133 "body_too_large" 413 never "The body is too large" "请求体过大";
-    /// The body did not arrive in time, or broke off.
+    /// The body timed out or was truncated.
     BodyIncomplete = 134 "body_incomplete" 408 retry "The body is incomplete" "请求体未完整到达";
-    /// The number is ours, but its subscriber has never opened an account.
+    /// The number belongs to this operator, but its subscriber has never opened an account.
     SubscriberNotFound = 140 "subscriber_not_found" 404 never "The subscriber has no account" "用户尚未开户";
-    /// Top-ups by this method are not connected.
+    /// The top-up method is not configured.
     TopUpMethodUnsupported = 150 "top_up_method_unsupported" 422 never "This top-up method is not available" "不支持该充值方式";
-    /// Not signed, or not by who may ask for this.
+    /// A partner's shared-key signature is missing or wrong.
     BadSignature = 151 "bad_signature" 401 never "The signature is missing or wrong" "签名缺失或错误";
-    /// This province has no key for a vault of cards.
+    /// This province has no key for the card vault.
     VaultClosed = 152 "vault_closed" 422 never "This province has no vault for cards" "本省未开通卡库";
-    /// This province has no key to sign tickets with.
+    /// This province has no key for signing tickets.
     TicketsClosed = 153 "tickets_closed" 422 never "This province has no tickets" "本省未开通电子票";
-    /// The SP knows no bill with this number.
+    /// The SP has no bill with this number.
     BillNotFound = 154 "bill_not_found" 422 never "There is no bill with this number" "账单不存在";
     /// The lottery has had no draw.
     DrawNotFound = 156 "draw_not_found" 404 never "This lottery has no draw" "该彩票没有期次";
-    /// A province speaks in the name of another, or about an id that another has issued.
+    /// A province sends a request on behalf of another province, or uses an id that another province issued.
     NotYourProvince = 157 "not_your_province" 403 never "The certificate is that of another province" "证书与请求所属省份不符";
-    /// One caller asks too often; nothing happened.
+    /// The caller exceeded its rate limit. Not applied.
     TooManyRequests = 160 "too_many_requests" 429 retry "Too many requests for one subscriber" "请求过于频繁，请稍后再试";
-    /// The node has too much to do; nothing happened.
+    /// The node is overloaded. Not applied.
     Busy = 161 "busy" 503 retry "The node is overloaded" "系统繁忙，请稍后再试";
-    /// Whoever decides this can not be reached; nothing happened.
+    /// The responsible node or province is unreachable. Not applied.
     Unavailable = 162 "unavailable" 503 retry "The service is not available now" "服务暂不可用，请稍后再试";
-    /// A question could not be answered in time; nothing happened.
+    /// A read timed out.
     DeadlinePassed = 163 "deadline_passed" 503 retry "There was no answer in time" "应答超时，请稍后再试";
-    /// It may have happened or not; the same request id tells.
+    /// A write may have been applied. Retry with the same idempotency key.
     OutcomeUnknown = 164 "outcome_unknown" 504 retry "The outcome is unknown" "结果未知，请用同一请求号重试";
-    /// The node does not take part in its province yet.
+    /// The node has not joined its province's cluster yet.
     NotReady = 165 "not_ready" 503 retry "The node is not ready" "节点尚未就绪";
-    /// The key that a payment password is to be sealed to can not be had, or is not known here; nothing happened.
+    /// The encryption key for a payment password is unavailable or unknown. Not applied.
     SealKeyUnavailable = 166 "seal_key_unavailable" 503 retry "The password cannot be encrypted or decrypted now" "暂时无法加密或解密支付密码，请稍后再试";
-    /// The province's group refuses the change of its members.
+    /// The cluster rejected a membership change.
     ClusterChangeRefused = 170 "cluster_change_refused" 422 never "The change of the cluster's members is refused" "集群变更被拒绝";
-    /// A value that can not be taken, for a reason that has no name of its own.
+    /// A value is invalid for a reason without a more specific code.
     InvalidValue = 180 "invalid_value" 400 never "A value is not valid" "取值无效";
     /// An internal error; it was logged.
     Internal = 190 "internal" 500 retry "Internal error" "系统内部错误";
-    /// The request must be signed, and is not.
+    /// The request has no signature.
     SignatureMissing = 201 "signature_missing" 401 never "The request is not signed" "请求未签名";
-    /// The headers of the signature are larger than is read.
+    /// The signature headers exceed the size limit.
     SignatureTooLarge = 202 "signature_too_large" 431 never "The signature's headers are too large" "签名请求头过大";
-    /// The signature can not be read.
+    /// The signature cannot be parsed.
     SignatureMalformed = 203 "signature_malformed" 401 never "The signature is malformed" "签名格式错误";
-    /// The signature does not cover, or does not say, what it must.
+    /// The signature lacks a required component or parameter.
     SignatureIncomplete = 204 "signature_incomplete" 401 never "The signature does not cover all required parts" "签名覆盖内容不完整";
-    /// The signature was made too long ago.
+    /// The signature is too old.
     SignatureExpired = 205 "signature_expired" 401 never "The signature is too old" "签名已过期";
-    /// The signature was made in the future.
+    /// The signature's creation time is in the future.
     SignatureFromFuture = 206 "signature_from_future" 401 never "The signature's time is in the future" "签名时间晚于当前时间";
-    /// A signed change without a digest of its body.
+    /// A signed write has no digest of its body.
     DigestMissing = 207 "digest_missing" 401 never "The header Content-Digest is missing" "缺少 Content-Digest 请求头";
-    /// The body is another one than was signed.
+    /// The body does not match the signed digest.
     DigestMismatch = 208 "digest_mismatch" 401 never "The body does not match its digest" "请求体与摘要不一致";
-    /// Nobody has this key.
+    /// The key id is unknown.
     UnknownKey = 209 "unknown_key" 401 never "The key id is unknown" "密钥标识不存在";
-    /// The key is not good yet, or no longer.
+    /// The key is outside its validity period.
     KeyNotGood = 210 "key_not_good" 401 never "The key is not valid now" "密钥未生效或已失效";
-    /// The key signs in another way than the signature says.
+    /// The signature names another algorithm than the key's.
     AlgorithmMismatch = 211 "algorithm_mismatch" 401 never "The key is for another algorithm" "签名算法与密钥不符";
-    /// The signature is not this message's by this key.
+    /// The signature does not verify.
     SignatureWrong = 212 "signature_wrong" 401 never "The signature is wrong" "签名错误";
-    /// The signature was taken before.
+    /// The signature has already been used.
     SignatureReplayed = 213 "signature_replayed" 401 never "The signature was already used" "签名已被使用";
-    /// This province has no key that secrets of SPs could be sealed with.
+    /// This province has no key for encrypting SP secrets.
     SecretsClosed = 214 "secrets_closed" 422 never "This province cannot store secrets of SPs" "本省未配置密钥保护，不能保存商户密钥";
-    /// Nothing was asked under this request id, or nothing is remembered of it.
+    /// No request with this id was received, or its record was pruned.
     RequestNotFound = 215 "request_not_found" 404 never "The request id is unknown" "请求号不存在";
-    /// Not the state that was given out for this step of this call.
+    /// The IVR state token was not issued for this step of this call.
     InvalidCallState = 216 "invalid_call_state" 400 never "The call state does not match this step" "通话状态无效";
-    /// The call has gone on for longer than one may.
+    /// The IVR call exceeded its maximum duration.
     CallExpired = 217 "call_expired" 422 never "The call has exceeded its longest duration" "通话已超时";
-    /// The operation is not open to everybody.
+    /// The operation requires authentication.
     CredentialNeeded = 220 "credential_needed" 401 never
         "Send Authorization: Bearer with a subscriber's session (POST /v1/sessions), or a token of staff or a channel" "请先登录";
-    /// Unknown, ended, from another address, or at another door than its own.
+    /// The credential is unknown, revoked, or used from the wrong address or on the wrong listener.
     CredentialInvalid = 221 "credential_invalid" 401 never "The session or token is not good here, or no longer" "会话或令牌无效";
-    /// Taken, and not done yet.
+    /// The request was accepted and awaits approval.
     AwaitsApproval = 222 "awaits_approval" 202 never "Submitted. It takes effect when a second person approves it" "已提交，复核通过后生效";
 }
 
@@ -192,7 +192,7 @@ mod tests {
     use mpss_domain::Refusal;
 
     #[test]
-    fn numbers_and_names_are_ours_alone() {
+    fn numbers_and_names_are_unique() {
         for pair in EdgeCode::ALL.windows(2) {
             assert!(pair[0].number() < pair[1].number(), "numbers ascend: {pair:?}");
         }
@@ -209,10 +209,10 @@ mod tests {
     }
 
     #[test]
-    fn a_status_says_what_the_caller_may_do() {
+    fn retryable_matches_the_status() {
         for code in EdgeCode::ALL {
-            let again = matches!(code.status(), 408 | 429 | 500 | 503 | 504);
-            assert_eq!(code.retryable(), again, "{code:?}");
+            let is_transient = matches!(code.status(), 408 | 429 | 500 | 503 | 504);
+            assert_eq!(code.retryable(), is_transient, "{code:?}");
         }
     }
 }

@@ -1,12 +1,12 @@
-//! Middleware of every handler: a bound on requests in flight, a deadline, and a response even when a handler panics.
+//! Middleware around every handler: limits requests in flight, enforces a timeout, and turns panics into responses.
 //!
 //! ```text
-//!  request ─▶ place free? ─no─▶ 503 at once, nothing happened
+//!  request ─▶ slot free? ─no─▶ 503 at once, not applied
 //!                 │yes
 //!                 ▼
-//!             handler ─▶ answer                        counted, timed
-//!                 ├─ panics  ─▶ 500, logged
-//!                 └─ too slow ─▶ 504 for a change (it may have been proposed), 503 for a question
+//!             handler ─▶ response                      counted, timed
+//!                 ├─ panic   ─▶ 500, logged
+//!                 └─ timeout ─▶ 504 for a write (it may have been proposed), 503 for a read
 //! ```
 
 use std::convert::Infallible;
@@ -25,36 +25,36 @@ use tower::{Layer, Service};
 use tracing::Instrument;
 
 use crate::in_flight::InFlight;
-use crate::pacer::{CROWD, Pacer};
+use crate::pacer::{PACING_THRESHOLD, Pacer};
 use crate::prefer::{WAIT_MAX, wait_preferred};
 use crate::route_metrics::RouteMetrics;
 use crate::slow_body::Lease;
 use crate::{EdgeCode, Problem, trace};
 
-/// These must answer when everything else is refused.
-const ALWAYS_ANSWERED: [&str; 3] = ["/healthz", "/readyz", "/metrics"];
+/// Paths that are served even under overload.
+const EXEMPT_PATHS: [&str; 3] = ["/healthz", "/readyz", "/metrics"];
 
-/// Dependencies of the guard.
+/// Configuration and shared state of a [`Guard`].
 pub struct GuardParts {
-    /// Monotonic clock of the deadlines; virtual in simulations.
+    /// Clock for timeouts; virtual in simulations.
     pub clock: Arc<dyn Clock>,
-    /// Requests being worked on, and how many may be.
+    /// Counter and limit of requests in flight.
     pub in_flight: InFlight,
-    /// Queue of those requests while they are many.
+    /// Queue that paces requests under load.
     pub pacer: Pacer,
-    /// Time for a handler once its request is complete; reading the body has its own bound.
+    /// Time for the handler. The request timeout is this plus `body_deadline`.
     pub deadline: Duration,
-    /// Time in which the body must have come, and its head.
+    /// Time for receiving the body.
     pub body_deadline: Duration,
-    /// Counters and durations by route.
+    /// Request counters and latencies by route.
     pub metrics: RouteMetrics,
-    /// The header by which a caller bounds the deadline further, in ms, where one is known.
+    /// Header in which a caller may send a shorter timeout, in ms.
     pub deadline_header: Option<HeaderName>,
     /// Returns the timeout that replaces all others for a path, such as that of a file upload.
     pub deadline_of_path: fn(&str) -> Option<Duration>,
 }
 
-/// The layer.
+/// The guard as a [`Layer`].
 #[derive(Clone)]
 pub struct Guard(pub Arc<GuardParts>);
 
@@ -65,7 +65,7 @@ impl<S> Layer<S> for Guard {
     }
 }
 
-/// A guarded service.
+/// A service wrapped by a [`Guard`].
 #[derive(Clone)]
 pub struct Guarded<S> {
     parts: Arc<GuardParts>,
@@ -87,44 +87,43 @@ where
 
     fn call(&mut self, mut request: Request) -> Self::Future {
         let parts = Arc::clone(&self.parts);
-        let began = parts.clock.monotonic();
+        let started = parts.clock.monotonic();
         let method = request.method().clone();
         let route = request.extensions().get::<MatchedPath>().cloned();
-        let place = parts.in_flight.enter();
-        let exempt = ALWAYS_ANSWERED.contains(&request.uri().path());
-        let is_paced = !exempt && parts.in_flight.count() > CROWD;
-        if place.is_none() && !exempt {
+        let slot = parts.in_flight.enter();
+        let exempt = EXEMPT_PATHS.contains(&request.uri().path());
+        let is_paced = !exempt && parts.in_flight.count() > PACING_THRESHOLD;
+        if slot.is_none() && !exempt {
             let response = Problem::edge(EdgeCode::Busy).into_response();
             parts.metrics.record(route.as_ref().map(MatchedPath::as_str), &method, 503, Duration::ZERO);
             return Box::pin(std::future::ready(Ok(response)));
         }
-        let lease = place.map(|place| Lease::new(place, &parts.in_flight, request.body_mut()));
-        let of_file = (parts.deadline_of_path)(request.uri().path());
-        let deadline = of_file.unwrap_or_else(|| parts.deadline_of(request.headers()));
+        let lease = slot.map(|slot| Lease::new(slot, &parts.in_flight, request.body_mut()));
+        let path_timeout = (parts.deadline_of_path)(request.uri().path());
+        let deadline = path_timeout.unwrap_or_else(|| parts.deadline_of(request.headers()));
         let span = request_span(&method, route.as_ref(), request.headers());
-        // Handlers own what they work on and leave it behind when they panic; what is shared is
-        // guarded by locks that do not poison.
+        // Unwind safe: a handler owns its data, and shared state is behind locks that do not poison.
         let handler = AssertUnwindSafe(self.inner.call(request)).catch_unwind();
         let work = async move {
             let handler = std::pin::pin!(handler);
             let mut handler =
                 std::pin::pin!(async { if is_paced { parts.pacer.run(handler).await } else { handler.await } });
-            // Whoever can answer at once never sets a timer.
-            let answer = match futures::poll!(&mut handler) {
-                Poll::Ready(answer) => Some(answer),
+            // A handler that is ready at the first poll needs no timer.
+            let result = match futures::poll!(&mut handler) {
+                Poll::Ready(result) => Some(result),
                 Poll::Pending => {
-                    let over = parts.clock.sleep(deadline);
+                    let timeout = parts.clock.sleep(deadline);
                     tokio::select! {
                         biased;
-                        answer = &mut handler => Some(answer),
-                        () = over => None,
+                        result = &mut handler => Some(result),
+                        () = timeout => None,
                     }
                 }
             };
-            let was_refused = lease.is_some_and(|lease| lease.was_refused());
+            let was_rejected = lease.is_some_and(|lease| lease.was_rejected());
             let changes = is_change(&method);
-            let response = match answer {
-                _ if was_refused => Problem::edge(EdgeCode::Busy).into_response(),
+            let response = match result {
+                _ if was_rejected => Problem::edge(EdgeCode::Busy).into_response(),
                 Some(Ok(Ok(response))) => response,
                 Some(Err(panic)) => {
                     tracing::error!(what = panic_text(panic.as_ref()), "a handler panicked");
@@ -134,14 +133,14 @@ where
                 None => Problem::edge(EdgeCode::DeadlinePassed).into_response(),
             };
             let status = response.status().as_u16();
-            let took = parts.clock.monotonic().saturating_sub(began);
+            let elapsed = parts.clock.monotonic().saturating_sub(started);
             let route = route.as_ref().map(MatchedPath::as_str);
-            parts.metrics.record(route, &method, status, took);
-            // The span is for whoever looks closely; what went wrong is told in any case.
+            parts.metrics.record(route, &method, status, elapsed);
+            // The span exists only at debug level, so the warning repeats method and route.
             if status >= 500 {
-                tracing::warn!(%method, route, status, took_ms = took.as_millis(), "not done");
+                tracing::warn!(%method, route, status, took_ms = elapsed.as_millis(), "not done");
             } else if changes {
-                tracing::debug!(status, took_ms = took.as_millis(), "answered");
+                tracing::debug!(status, took_ms = elapsed.as_millis(), "answered");
             }
             Ok(response)
         };
@@ -151,21 +150,20 @@ where
 
 impl GuardParts {
     fn deadline_of(&self, headers: &HeaderMap) -> Duration {
-        let asked = self.deadline_header.as_ref().and_then(|name| headers.get(name));
-        let asked = asked.and_then(|value| value.to_str().ok()?.parse().ok()).map(Duration::from_millis);
-        let usual = self.deadline + self.body_deadline;
-        let usual = if wait_preferred(headers).is_some() { usual + WAIT_MAX } else { usual };
-        asked.map_or(usual, |asked| asked.min(usual))
+        let requested = self.deadline_header.as_ref().and_then(|name| headers.get(name));
+        let requested = requested.and_then(|value| value.to_str().ok()?.parse().ok()).map(Duration::from_millis);
+        let default = self.deadline + self.body_deadline;
+        let default = if wait_preferred(headers).is_some() { default + WAIT_MAX } else { default };
+        requested.map_or(default, |requested| requested.min(default))
     }
 }
 
-/// True for methods that may change something.
+/// Returns `true` if `method` may change state.
 pub fn is_change(method: &Method) -> bool {
     !matches!(*method, Method::GET | Method::HEAD | Method::OPTIONS)
 }
 
-/// The span of a request. The path is the route's template: what callers put into paths (numbers)
-/// does not end in logs.
+/// Creates the span of a request. It records the route template instead of the path, which may contain phone numbers.
 fn request_span(method: &Method, route: Option<&MatchedPath>, headers: &HeaderMap) -> tracing::Span {
     let span = tracing::debug_span!(
         "request",
@@ -201,8 +199,8 @@ mod tests {
         guard(Router::new(), 1, deadline)
     }
 
-    fn guard(router: Router, places: usize, deadline: Duration) -> (Router, InFlight) {
-        let in_flight = InFlight::new(places);
+    fn guard(router: Router, slots: usize, deadline: Duration) -> (Router, InFlight) {
+        let in_flight = InFlight::new(slots);
         let parts = GuardParts {
             clock: Arc::new(TokioClock::new()),
             in_flight: in_flight.clone(),
@@ -221,87 +219,87 @@ mod tests {
         (router, in_flight)
     }
 
-    async fn ask(router: &Router, method: &str, path: &str, deadline_ms: &str) -> Response {
+    async fn send(router: &Router, method: &str, path: &str, deadline_ms: &str) -> Response {
         let request = Request::builder().method(method).uri(path).header("mpss-deadline-ms", deadline_ms);
         router.clone().oneshot(request.body(Body::empty()).expect("a request")).await.expect("never fails")
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_panic_is_answered_and_gives_its_place_back() {
+    async fn panic_returns_500_and_releases_the_slot() {
         let (router, in_flight) = guarded(Duration::from_secs(60));
         for method in ["GET", "POST", "GET"] {
-            let response = ask(&router, method, "/panic", "60000").await;
+            let response = send(&router, method, "/panic", "60000").await;
             assert_eq!(response.status(), 500);
             assert_eq!(response.headers()["content-type"], "application/problem+json");
-            // It may have happened before the bug: nothing may claim that it did not.
+            // The request may have been applied before the panic, so the response must not claim otherwise.
             assert!(!response.headers().contains_key("mpss-not-done"));
             assert_eq!(in_flight.count(), 0);
         }
-        assert_eq!(ask(&router, "POST", "/good", "60000").await.status(), 200);
+        assert_eq!(send(&router, "POST", "/good", "60000").await.status(), 200);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_caller_may_bound_the_deadline_but_not_stretch_it() {
+    async fn timeout_header_cannot_extend_the_timeout() {
         let (router, in_flight) = guarded(Duration::from_millis(50));
         for (method, deadline_ms, status) in [("GET", "10", 503), ("POST", "10", 504), ("POST", "99999999", 504)] {
-            assert_eq!(ask(&router, method, "/never", deadline_ms).await.status(), status, "{method} {deadline_ms}");
+            assert_eq!(send(&router, method, "/never", deadline_ms).await.status(), status, "{method} {deadline_ms}");
         }
         assert_eq!(in_flight.count(), 0);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_slow_body_holds_no_place_and_needs_one_at_its_end() {
-        let (act, mut acted) = tokio::sync::mpsc::unbounded_channel();
-        let buy = post(async move |body: String| act.send(body).expect("the test listens"));
+    async fn slow_body_releases_its_slot_and_needs_one_to_finish() {
+        let (sender, mut received) = tokio::sync::mpsc::unbounded_channel();
+        let buy = post(async move |body: String| sender.send(body).expect("the test listens"));
         let (router, in_flight) = guard(Router::new().route("/buy", buy), 1, Duration::from_secs(60));
         for (is_full, status) in [(false, 200), (true, 503)] {
-            let (pieces, body) = futures::channel::mpsc::unbounded::<Result<&str, Infallible>>();
+            let (chunks, body) = futures::channel::mpsc::unbounded::<Result<&str, Infallible>>();
             let request = Request::post("/buy").body(Body::from_stream(body)).expect("a request");
             let mut slow = Box::pin(router.clone().oneshot(request));
-            pieces.unbounded_send(Ok("a")).expect("it is read");
+            chunks.unbounded_send(Ok("a")).expect("it is read");
             assert!(futures::poll!(&mut slow).is_pending());
-            assert_eq!(ask(&router, "POST", "/good", "60000").await.status(), 200);
+            assert_eq!(send(&router, "POST", "/good", "60000").await.status(), 200);
             let other = is_full.then(|| in_flight.enter());
-            drop(pieces);
+            drop(chunks);
             assert_eq!(slow.await.expect("never fails").status(), status);
-            assert_eq!(acted.try_recv().is_ok(), !is_full, "503 says that nothing happened");
+            assert_eq!(received.try_recv().is_ok(), !is_full, "503 means not applied");
             drop(other);
             assert_eq!(in_flight.count(), 0);
         }
     }
 
     #[tokio::test(start_paused = true)]
-    async fn other_work_does_not_wait_behind_a_crowd_of_requests() {
+    async fn request_burst_does_not_delay_other_tasks() {
         const MANY: usize = 2_000;
-        let (committed, waiting, answered) = (watch::Sender::new(false), watch::Sender::new(0), watch::Sender::new(0));
-        let counts = (committed.clone(), waiting.clone(), answered.clone());
+        let (committed, waiting, finished) = (watch::Sender::new(false), watch::Sender::new(0), watch::Sender::new(0));
+        let counts = (committed.clone(), waiting.clone(), finished.clone());
         let buy = post(async move || {
-            let (committed, waiting, answered) = counts;
+            let (committed, waiting, finished) = counts;
             waiting.send_modify(|count| *count += 1);
             drop(committed.subscribe().wait_for(|is| *is).await);
-            answered.send_modify(|count| *count += 1);
+            finished.send_modify(|count| *count += 1);
         });
         let (router, _) = guard(Router::new().route("/buy", buy), MANY, Duration::from_secs(60));
         let mut callers = tokio::task::JoinSet::new();
         for router in std::iter::repeat_n(router, MANY) {
-            callers.spawn(async move { ask(&router, "POST", "/buy", "60000").await.status() });
+            callers.spawn(async move { send(&router, "POST", "/buy", "60000").await.status() });
         }
         drop(waiting.subscribe().wait_for(|count| *count == MANY).await);
 
         committed.send_replace(true);
-        let before_a_heartbeat: usize = tokio::spawn(async move { *answered.borrow() }).await.expect("it ends");
+        let before_a_heartbeat: usize = tokio::spawn(async move { *finished.borrow() }).await.expect("it ends");
         assert!(before_a_heartbeat <= MANY / 4, "{before_a_heartbeat} requests went first");
         assert!(callers.join_all().await.iter().all(|status| *status == 200));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_caller_that_hangs_up_gives_its_place_back() {
+    async fn client_disconnect_releases_the_slot() {
         let (router, in_flight) = guarded(Duration::from_secs(60));
-        let mut asked = Box::pin(ask(&router, "POST", "/never", "60000"));
-        assert!(futures::poll!(&mut asked).is_pending());
+        let mut requested = Box::pin(send(&router, "POST", "/never", "60000"));
+        assert!(futures::poll!(&mut requested).is_pending());
         assert_eq!(in_flight.count(), 1);
-        assert_eq!(ask(&router, "POST", "/good", "60000").await.status(), 503);
-        drop(asked);
+        assert_eq!(send(&router, "POST", "/good", "60000").await.status(), 503);
+        drop(requested);
         assert_eq!(in_flight.count(), 0);
     }
 }

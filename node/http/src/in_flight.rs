@@ -1,27 +1,27 @@
-//! Back-pressure: a bounded count of requests in flight.
+//! Load shedding: a limit on the number of requests in flight.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// Counts what is under way; refuses above its bound instead of queueing.
+/// Counter of requests in flight. Rejects requests above its limit instead of queueing them.
 #[derive(Debug, Clone)]
 pub struct InFlight {
     count: Arc<AtomicUsize>,
     max: usize,
 }
 
-/// One place; given back when dropped.
+/// The slot of one request in flight. Released on drop.
 #[derive(Debug)]
 pub struct Place(Arc<AtomicUsize>);
 
 impl InFlight {
-    /// Takes at most `max` at a time.
+    /// Creates a counter that admits at most `max` requests at a time.
     #[must_use]
     pub fn new(max: usize) -> Self {
         Self { count: Arc::new(AtomicUsize::new(0)), max }
     }
 
-    /// A place, or nothing when all are taken.
+    /// Acquires a slot, or returns `None` if all are in use.
     pub fn enter(&self) -> Option<Place> {
         if self.count.fetch_add(1, Ordering::AcqRel) < self.max {
             Some(Place(Arc::clone(&self.count)))
@@ -31,7 +31,7 @@ impl InFlight {
         }
     }
 
-    /// Number of requests in flight.
+    /// Returns the number of requests in flight.
     #[must_use]
     pub fn count(&self) -> usize {
         self.count.load(Ordering::Acquire)
@@ -49,12 +49,12 @@ mod tests {
     use super::InFlight;
 
     #[test]
-    fn places_are_bounded_and_come_back() {
-        let places = InFlight::new(2);
-        let (one, two) = (places.enter(), places.enter());
-        assert!(one.is_some() && two.is_some() && places.enter().is_none());
+    fn slots_are_limited_and_released_on_drop() {
+        let in_flight = InFlight::new(2);
+        let (one, two) = (in_flight.enter(), in_flight.enter());
+        assert!(one.is_some() && two.is_some() && in_flight.enter().is_none());
         drop(one);
-        assert_eq!(places.count(), 1);
-        assert!(places.enter().is_some());
+        assert_eq!(in_flight.count(), 1);
+        assert!(in_flight.enter().is_some());
     }
 }

@@ -1,12 +1,12 @@
-//! Keeps a crowd of requests out of the runtime's run queue.
+//! Keeps bursts of requests from filling the runtime's run queue.
 //!
-//! One log entry answers up to a thousand requests, and the runtime runs tasks in the order in which they were woken: heartbeats,
-//! notices to SPs and refusals would each wait behind all of them. So in a crowd, requests that can go on stand in a queue of
-//! their own, and only a slice of it is woken in each round of the runtime.
+//! One log entry completes up to a thousand requests, and the runtime runs tasks in wake order, so heartbeats, webhooks
+//! and rejections would each wait behind all of them. Under load, ready requests therefore wait in a separate queue, of
+//! which one slice is woken per scheduler round.
 //!
 //! ```text
-//!  requests that can go on ─▶ queue ─ a slice each round ─┐
-//!  replication, actors, refusals ─────────────────────────┴─▶ run queue
+//!  ready requests ─▶ queue ─ one slice per round ─┐
+//!  replication, actors, rejections ───────────────┴─▶ run queue
 //! ```
 
 use std::future::poll_fn;
@@ -19,28 +19,29 @@ use futures::task::AtomicWaker;
 use mpss_runtime::Spawner;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
-/// Requests in flight above which further ones are paced.
-pub(crate) const CROWD: usize = 128;
-/// Requests woken in one round: enough for a full log entry soon, and fewer than the 256 tasks that a worker of tokio holds.
+/// Number of requests in flight above which new requests are paced.
+pub(crate) const PACING_THRESHOLD: usize = 128;
+/// Requests woken per round: enough to fill a log entry quickly, and fewer than the 256 tasks of a tokio worker's
+/// queue.
 const SLICE: usize = 192;
-/// Rounds left to others at most, so that what was admitted ends also in a flood of refusals.
+/// Maximum number of rounds yielded to other tasks, so that admitted requests finish even during a flood of rejections.
 const ROUNDS_MAX: usize = 16;
 
-/// The queue of one door; the bound on requests in flight is its bound.
+/// The pacing queue of one listener. The limit on requests in flight also limits its length.
 pub struct Pacer {
     spawner: Arc<dyn Spawner>,
-    /// Begun with the first crowd.
+    /// Created at the first burst.
     queue: OnceLock<UnboundedSender<Arc<Paced>>>,
 }
 
 impl Pacer {
-    /// A pacer whose task is one of `spawner`'s.
+    /// Creates a pacer that starts its task on `spawner` when it is first needed.
     #[must_use]
     pub fn new(spawner: &Arc<dyn Spawner>) -> Self {
         Self { spawner: Arc::clone(spawner), queue: OnceLock::new() }
     }
 
-    /// Runs `work`, which waits in the queue before each of its steps.
+    /// Runs `work`, which waits in the queue before each poll.
     pub(crate) async fn run<F: Future>(&self, mut work: Pin<&mut F>) -> F::Output {
         let queue = self.queue.get_or_init(|| {
             let (queue, waiting) = unbounded_channel();
@@ -59,7 +60,7 @@ impl Pacer {
     }
 }
 
-/// Nothing is given back by those who are woken, so that a caller who does not read holds nobody up.
+/// Wakes queued requests without waiting for them, so that a client that does not read cannot block other requests.
 async fn wake_in_slices(mut waiting: UnboundedReceiver<Arc<Paced>>) {
     let mut slice = Vec::with_capacity(SLICE);
     while waiting.recv_many(&mut slice, SLICE).await > 0 {
@@ -68,8 +69,8 @@ async fn wake_in_slices(mut waiting: UnboundedReceiver<Arc<Paced>>) {
     }
 }
 
-/// Waits for a round of the runtime, and for what has overflowed into its global queue: tokio looks there only now and then
-/// while a worker has tasks of its own.
+/// Yields for one scheduler round, and until tokio's global queue is empty: a worker with local tasks polls that queue
+/// only occasionally.
 async fn let_others_run() {
     let runtime = tokio::runtime::Handle::current().metrics();
     for _ in 0..ROUNDS_MAX {
@@ -80,7 +81,7 @@ async fn let_others_run() {
     }
 }
 
-/// One request; waking it puts it in the queue.
+/// A paced request. Waking it adds it to the queue.
 struct Paced {
     task: AtomicWaker,
     is_due: AtomicBool,
@@ -96,7 +97,7 @@ impl Paced {
 
 impl Wake for Paced {
     fn wake(self: Arc<Self>) {
-        // The queue ends with the node.
+        // The queue is closed when the node shuts down.
         if self.queue.send(Arc::clone(&self)).is_err() {
             self.release();
         }

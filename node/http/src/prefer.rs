@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderName};
 
-/// The `Prefer` header (RFC 7240).
+/// Name of the header.
 pub const PREFER: HeaderName = HeaderName::from_static("prefer");
 
-/// Extra time for a request that asks to wait (`Prefer: wait=N`).
+/// Maximum wait that `Prefer: wait=N` can request. Such a request's timeout is extended by this much.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// Returns the values of the preference `wanted`.
@@ -23,7 +23,7 @@ pub fn preferences<'a>(headers: &'a HeaderMap, wanted: &'static str) -> impl Ite
         .map(|(_, value)| value.trim().trim_matches('"'))
 }
 
-/// `Prefer: wait=N`, N bounded.
+/// Returns the wait requested by `Prefer: wait=N`, capped at 60 s.
 pub fn wait_preferred(headers: &HeaderMap) -> Option<Duration> {
     let seconds = preferences(headers, "wait").find_map(|value| value.parse().ok())?;
     Some(Duration::from_secs(seconds).min(WAIT_MAX))
@@ -35,7 +35,7 @@ mod tests {
     use axum::http::HeaderValue;
 
     #[test]
-    fn the_preference_to_wait_is_read_and_bounded() {
+    fn wait_preference_is_parsed_and_capped() {
         for (text, seconds) in [
             ("wait=5", Some(5)),
             ("respond-async, wait=7", Some(7)),

@@ -1,4 +1,4 @@
-//! Problem documents (RFC 9457): the one form of every error response, with a stable code.
+//! Problem documents (RFC 9457): the format of every error response, with a stable code.
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -17,17 +17,17 @@ use crate::EdgeCode;
 
 /// Media type of a problem document.
 pub const PROBLEM_JSON: HeaderValue = HeaderValue::from_static("application/problem+json");
-/// With value `1` on 429 and 503: the request was surely not carried out.
+/// Response header, `1` on 429 and 503: the request was definitely not applied.
 pub const NOT_DONE: HeaderName = HeaderName::from_static(mpss_routing::wire::NOT_DONE_HEADER);
-/// With value `true` when the answer is the first answer to this request id again.
+/// Response header, `true` if the response repeats the first response to this idempotency key.
 pub const REPLAYED: HeaderName = HeaderName::from_static("idempotent-replayed");
 
 /// Default of the `Retry-After` header, in seconds.
 const RETRY_AFTER_S: u32 = 1;
-/// Characters of a caller's own text that are repeated to it at most.
+/// Maximum number of characters of caller input that a response echoes.
 const ECHO_CHARS_MAX: usize = 64;
 
-/// A problem document (RFC 9457): why a request failed.
+/// An error response, rendered as a problem document (RFC 9457).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
     cause: Cause,
@@ -35,10 +35,10 @@ pub struct Problem {
     detail: Option<Cow<'static, str>>,
     field: Option<Cow<'static, str>>,
     order: Option<OrderId>,
-    /// The act that waits, and its log index: the handler ends early, and nothing is wrong.
-    waiting: Option<Box<(ActId, u64)>>,
-    /// The place in a file that is to blame.
-    place: Option<Box<mpss_formats::Fault>>,
+    /// The pending approval request and its log index. Not an error: it only makes the handler return early.
+    pending_approval: Option<Box<(ActId, u64)>>,
+    /// Position of the error in an uploaded file.
+    position: Option<Box<mpss_formats::Fault>>,
     retry_after_s: Option<u32>,
     replayed: bool,
 }
@@ -56,7 +56,7 @@ pub struct ProblemBody<'a> {
     /// Names the kind of problem: `urn:mpss:problem:` and the code.
     #[serde(rename = "type")]
     #[schema(value_type = String, example = "urn:mpss:problem:insufficient_funds")]
-    kind: Shown<'a>,
+    kind: ProblemType<'a>,
     /// The kind of problem in English, the same for every occurrence.
     #[schema(example = "The available balance is too low.")]
     title: &'a str,
@@ -106,18 +106,18 @@ pub struct ProblemBody<'a> {
     reason: Option<&'a str>,
 }
 
-/// The problem's type, written out.
+/// Serializes a code as the URN of its problem type.
 #[derive(Debug)]
-struct Shown<'a>(&'a str);
+struct ProblemType<'a>(&'a str);
 
-impl Serialize for Shown<'_> {
+impl Serialize for ProblemType<'_> {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_str(&format_args!("urn:mpss:problem:{}", self.0))
     }
 }
 
 impl Problem {
-    /// The edge does not pass the request on.
+    /// Creates a problem with an error code of the HTTP layer.
     #[must_use]
     pub fn edge(code: EdgeCode) -> Self {
         let retry_after_s = matches!(code.status(), 429 | 503).then_some(RETRY_AFTER_S);
@@ -127,21 +127,21 @@ impl Problem {
             detail: None,
             field: None,
             order: None,
-            waiting: None,
-            place: None,
+            pending_approval: None,
+            position: None,
             retry_after_s,
             replayed: false,
         }
     }
 
-    /// The same, with a sentence about this occurrence.
+    /// Creates a problem with a description of this occurrence.
     #[must_use]
     pub fn detailed(code: EdgeCode, detail: impl Into<Cow<'static, str>>) -> Self {
         Self { detail: Some(detail.into()), ..Self::edge(code) }
     }
 
-    /// The same, with the field, parameter or header to blame. Names that the caller made up are
-    /// shortened and cleaned before they are repeated.
+    /// Creates a problem that names the invalid field, parameter or header. An owned name may come from the caller, so
+    /// it is truncated and sanitized.
     #[must_use]
     pub fn field(code: EdgeCode, field: impl Into<Cow<'static, str>>, detail: impl Into<Cow<'static, str>>) -> Self {
         let field = match field.into() {
@@ -151,7 +151,7 @@ impl Problem {
         Self { field: Some(field), ..Self::detailed(code, detail) }
     }
 
-    /// A rule refuses.
+    /// Creates a problem for a business refusal: 403 for a missing permission, otherwise 422.
     #[must_use]
     pub fn refused(refusal: Refusal) -> Self {
         Self {
@@ -160,29 +160,29 @@ impl Problem {
             detail: None,
             field: None,
             order: None,
-            waiting: None,
-            place: None,
+            pending_approval: None,
+            position: None,
             retry_after_s: (refusal == Refusal::SpBusy).then_some(RETRY_AFTER_S),
             replayed: false,
         }
     }
 
-    /// The path names nothing, and this refusal says what is missing.
+    /// Creates a 404 problem; `refusal` names the missing resource.
     #[must_use]
     pub fn not_found(refusal: Refusal) -> Self {
         Self { status: 404, ..Self::refused(refusal) }
     }
 
-    /// A question, not a change, that was not answered: nothing can have happened.
+    /// Converts the error of a read. A read has no effect, so its timeout is 503 instead of 504.
     #[must_use]
-    pub fn unanswered(not_done: RequestError) -> Self {
-        match not_done {
+    pub fn unanswered(request_error: RequestError) -> Self {
+        match request_error {
             RequestError::Unknown => Self::edge(EdgeCode::DeadlinePassed),
-            not_done => not_done.into(),
+            request_error => request_error.into(),
         }
     }
 
-    /// For a resource named in the path: answers 404 instead of 422.
+    /// Changes the status to 404 if the refusal reports a missing resource. For resources named in the path.
     #[must_use]
     pub fn of_path(mut self) -> Self {
         if let Cause::Refused(refusal) = self.cause
@@ -193,35 +193,35 @@ impl Problem {
         self
     }
 
-    /// The field of the request that the refusal is about.
+    /// Sets the request field that the refusal is about.
     #[must_use]
     pub fn blaming(mut self, field: &'static str) -> Self {
         self.field = Some(Cow::Borrowed(field));
         self
     }
 
-    /// The place in a file that the refusal is about.
+    /// Sets the position in an uploaded file that the refusal is about.
     #[must_use]
-    pub fn at(self, place: mpss_formats::Fault) -> Self {
-        Self { detail: Some(place.to_string().into()), place: Some(Box::new(place)), ..self }
+    pub fn at(self, position: mpss_formats::Fault) -> Self {
+        Self { detail: Some(position.to_string().into()), position: Some(Box::new(position)), ..self }
     }
 
     /// Sets the `Retry-After` header.
     #[must_use]
     pub fn retry_after(mut self, after: Duration) -> Self {
-        // Rounded up: coming earlier is what must not happen.
+        // Round up, so that the caller does not retry too early.
         let seconds = after.as_secs() + u64::from(after.subsec_nanos() > 0);
         self.retry_after_s = Some(u32::try_from(seconds).unwrap_or(u32::MAX).max(1));
         self
     }
 
-    /// The HTTP status.
+    /// Returns the HTTP status.
     #[must_use]
     pub const fn status(&self) -> u16 {
         self.status
     }
 
-    /// The stable name.
+    /// Returns the stable error code.
     #[must_use]
     pub const fn code(&self) -> &'static str {
         match self.cause {
@@ -230,26 +230,26 @@ impl Problem {
         }
     }
 
-    /// A sentence about this occurrence.
+    /// Sets the description of this occurrence.
     #[must_use]
     pub fn because(mut self, detail: impl Into<Cow<'static, str>>) -> Self {
         self.detail = Some(detail.into());
         self
     }
 
-    /// Details of this occurrence, beyond the code.
+    /// Returns the description of this occurrence.
     #[must_use]
     pub fn detail_text(&self) -> Option<&str> {
         self.detail.as_deref()
     }
 
-    /// The field to blame.
+    /// Returns the name of the invalid field.
     #[must_use]
     pub fn field_name(&self) -> Option<&str> {
         self.field.as_deref()
     }
 
-    /// The document.
+    /// Serializes the problem document.
     pub fn to_json(&self) -> Vec<u8> {
         let (number, title, zh, retryable) = match self.cause {
             Cause::Edge(code) => (code.number(), code.title(), code.text_zh(), code.retryable()),
@@ -267,7 +267,7 @@ impl Problem {
             _ => None,
         };
         let body = ProblemBody {
-            kind: Shown(self.code()),
+            kind: ProblemType(self.code()),
             title,
             status: self.status,
             detail: self.detail.as_deref().or(explained).unwrap_or(title),
@@ -280,11 +280,11 @@ impl Problem {
             until,
             checked_at,
             because,
-            line: self.place.as_ref().map(|place| place.line),
-            column: self.place.as_ref().map(|place| place.column.as_str()),
-            reason: self.place.as_ref().map(|place| place.reason.as_str()),
+            line: self.position.as_ref().map(|position| position.line),
+            column: self.position.as_ref().map(|position| position.column.as_str()),
+            reason: self.position.as_ref().map(|position| position.reason.as_str()),
         };
-        serde_json::to_vec(&body).expect("a struct of texts and numbers can be written as JSON")
+        serde_json::to_vec(&body).expect("strings and numbers serialize")
     }
 }
 
@@ -301,8 +301,8 @@ impl From<Refusal> for Problem {
 }
 
 impl From<RequestError> for Problem {
-    fn from(not_done: RequestError) -> Self {
-        match not_done {
+    fn from(request_error: RequestError) -> Self {
+        match request_error {
             RequestError::Refused { refusal, order, replayed, .. } => {
                 Self { order, replayed, ..Self::refused(refusal) }
             }
@@ -311,9 +311,11 @@ impl From<RequestError> for Problem {
                 let known = EdgeCode::ALL.iter().copied().find(|known| known.code() == code);
                 Self::field(known.unwrap_or(EdgeCode::InvalidValue), field, what)
             }
-            RequestError::Waiting { act, index, replayed } => {
-                Self { waiting: Some(Box::new((act, index))), replayed, ..Self::edge(EdgeCode::AwaitsApproval) }
-            }
+            RequestError::Waiting { act, index, replayed } => Self {
+                pending_approval: Some(Box::new((act, index))),
+                replayed,
+                ..Self::edge(EdgeCode::AwaitsApproval)
+            },
             RequestError::Busy { retry_after } => Self::edge(EdgeCode::Busy).retry_after(retry_after),
             RequestError::Unavailable(why) => Self::detailed(EdgeCode::Unavailable, why),
             RequestError::SealKey(why) => Self::detailed(EdgeCode::SealKeyUnavailable, why),
@@ -333,7 +335,7 @@ impl From<TakeError> for Problem {
 
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
-        if let Some(&(act, index)) = self.waiting.as_deref() {
+        if let Some(&(act, index)) = self.pending_approval.as_deref() {
             return crate::approval::taken(
                 &Reply { outcome: Outcome::ActWaits(act), index, replayed: self.replayed },
                 None,
@@ -356,8 +358,7 @@ impl IntoResponse for Problem {
     }
 }
 
-/// A caller's own text as it may be repeated to it: short, and without what could do harm on a
-/// screen or in a log.
+/// Truncates caller input and replaces all but printable ASCII, so that it is safe on a screen and in a log.
 fn echo(text: &str) -> String {
     text.chars()
         .take(ECHO_CHARS_MAX)
@@ -397,7 +398,7 @@ mod tests {
     }
 
     #[test]
-    fn a_problem_names_its_kind_its_number_and_the_field() {
+    fn problem_has_type_number_and_field() {
         let problem = Problem::field(EdgeCode::InvalidAmount, "price", "at most two places");
         assert_eq!(
             json(&problem),
@@ -410,7 +411,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_tells_what_it_knows() {
+    fn refusal_details_appear_in_the_problem() {
         let locked = json(&Refusal::PasswordLocked(LogTime(1_795_437_296_789)).into());
         assert_eq!((&locked["code"], &locked["number"]), (&"password_locked".into(), &4002.into()));
         assert_eq!(locked["until"], "2026-11-23T12:34:56.789Z");
@@ -420,8 +421,8 @@ mod tests {
     }
 
     #[test]
-    fn only_what_surely_did_not_happen_says_so() {
-        for (not_done, status, sure) in [
+    fn not_done_header_is_set_only_for_definite_transient_failures() {
+        for (request_error, status, is_definite) in [
             (RequestError::Busy { retry_after: Duration::from_millis(1_200) }, 503, true),
             (RequestError::Unavailable("no leader".into()), 503, true),
             (RequestError::SealKey("province 51".into()), 503, true),
@@ -430,10 +431,10 @@ mod tests {
             (RequestError::Malformed { code: "too_large", field: "", what: "large".into() }, 413, false),
             (RequestError::Refused { refusal: Refusal::AccountFrozen, order: None, replayed: false }, 422, false),
         ] {
-            let response = Problem::from(not_done.clone()).into_response();
-            assert_eq!(response.status(), status, "{not_done:?}");
-            assert_eq!(response.headers().contains_key(NOT_DONE), sure, "{not_done:?}");
-            assert_eq!(response.headers().contains_key(RETRY_AFTER), sure, "{not_done:?}");
+            let response = Problem::from(request_error.clone()).into_response();
+            assert_eq!(response.status(), status, "{request_error:?}");
+            assert_eq!(response.headers().contains_key(NOT_DONE), is_definite, "{request_error:?}");
+            assert_eq!(response.headers().contains_key(RETRY_AFTER), is_definite, "{request_error:?}");
         }
         let busy = Problem::from(RequestError::Busy { retry_after: Duration::from_millis(1_200) }).into_response();
         assert_eq!(busy.headers()[RETRY_AFTER], "2");
@@ -442,14 +443,14 @@ mod tests {
     }
 
     #[test]
-    fn missing_things_are_404_only_when_the_path_names_them() {
+    fn missing_resource_returns_404_only_if_named_in_the_path() {
         assert_eq!(Problem::refused(Refusal::OrderNotFound).status(), 422);
         assert_eq!(Problem::refused(Refusal::OrderNotFound).of_path().status(), 404);
         assert_eq!(Problem::refused(Refusal::AccountFrozen).of_path().status(), 422);
     }
 
     #[test]
-    fn made_up_names_are_repeated_harmlessly() {
+    fn echoed_field_name_is_sanitized() {
         let name = format!("<b>\u{202E}\n\u{0}{}", "x".repeat(500));
         let problem = Problem::field(EdgeCode::UnknownField, name, "not known");
         let shown = problem.field_name().expect("a field");

@@ -1,16 +1,17 @@
-//! Query parameters: known ones, once each.
+//! Strict parsing of query strings: unknown and duplicate parameters are rejected.
 
 use crate::percent::decoded;
 use crate::{EdgeCode, Problem};
 
-/// Parameters in one query at most.
+/// Maximum number of parameters that are read from a query.
 const PARAMETERS_MAX: usize = 16;
 
-/// The parameters of one request.
+/// The decoded query parameters of a request.
 #[derive(Debug, Default)]
 pub struct Query(Vec<(&'static str, String)>);
 
 impl Query {
+    /// Parses `query`, in which each parameter must be one of `known` and occur once.
     pub fn read(query: &str, known: &'static [&'static str]) -> Result<Self, Problem> {
         let mut given = Vec::new();
         for part in query.split('&').filter(|part| !part.is_empty()).take(PARAMETERS_MAX) {
@@ -33,25 +34,25 @@ impl Query {
         Ok(Self(given))
     }
 
-    /// A parameter, when it is given.
+    /// Returns the value of an optional parameter.
     pub fn get(&self, name: &str) -> Option<&str> {
         self.0.iter().find(|(known, _)| *known == name).map(|(_, value)| value.as_str())
     }
 
-    /// A parameter that must be given.
+    /// Returns the value of a required parameter.
     pub fn required(&self, name: &'static str) -> Result<&str, Problem> {
         self.get(name).ok_or_else(|| Problem::field(EdgeCode::MissingField, name, "this parameter is required"))
     }
 
-    /// A yes or no; no when it is not given.
+    /// Parses a boolean parameter, which defaults to `false`.
     pub fn flag(&self, name: &'static str) -> Result<bool, Problem> {
         self.get(name)
             .map_or(Ok(false), |text| crate::validation::field::choice(name, text, &[("true", true), ("false", false)]))
     }
 
-    /// A whole number between 1 and `max`, or `usual`.
-    pub fn limit(&self, name: &'static str, usual: usize, max: usize) -> Result<usize, Problem> {
-        let Some(text) = self.get(name) else { return Ok(usual) };
+    /// Parses an integer parameter from 1 to `max`, which defaults to `default`.
+    pub fn limit(&self, name: &'static str, default: usize, max: usize) -> Result<usize, Problem> {
+        let Some(text) = self.get(name) else { return Ok(default) };
         text.parse()
             .ok()
             .filter(|limit| (1..=max).contains(limit))
@@ -59,14 +60,14 @@ impl Query {
     }
 }
 
-/// Parameters that hold a subscriber's number, which may begin with a plus.
-const NUMBERS: [&str; 3] = ["msisdn", "caller", "called"];
+/// Parameters that hold a phone number, which may begin with `+`.
+const PHONE_PARAMETERS: [&str; 3] = ["msisdn", "caller", "called"];
 
-/// Percent-decoding, with `+` for a space as forms write it, except where it begins a subscriber's number with its country code
-/// or the offset of a time: there it stays what it is.
+/// Percent-decodes `value`. A `+` becomes a space, except at the start of a phone number and in the UTC offset of a
+/// time.
 fn decode(name: &str, value: &str) -> Option<String> {
     let is_digits = |digits: &str| !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
-    if NUMBERS.contains(&name) && value.strip_prefix('+').is_some_and(is_digits) {
+    if PHONE_PARAMETERS.contains(&name) && value.strip_prefix('+').is_some_and(is_digits) {
         return Some(value.to_owned());
     }
     let is_time = |time: &str| time.contains(':') && time.bytes().all(|byte| matches!(byte, b'0'..=b':' | b'.'));
@@ -87,17 +88,17 @@ mod tests {
     const KNOWN: &[&str] = &["msisdn", "explain", "limit"];
 
     #[test]
-    fn known_parameters_are_read_once() {
-        let query = Query::read("msisdn=%2B8618912345678&explain=true&limit=7", KNOWN).expect("good");
+    fn known_parameters_are_parsed() {
+        let query = Query::read("msisdn=%2B8618912345678&explain=true&limit=7", KNOWN).expect("valid");
         assert_eq!(query.get("msisdn"), Some("+8618912345678"));
         assert_eq!(query.flag("explain"), Ok(true));
         assert_eq!(query.limit("limit", 10, 100), Ok(7));
-        assert_eq!(Query::read("msisdn=+8618912345678", KNOWN).expect("good").get("msisdn"), Some("+8618912345678"));
+        assert_eq!(Query::read("msisdn=+8618912345678", KNOWN).expect("valid").get("msisdn"), Some("+8618912345678"));
     }
 
     #[test]
-    fn a_plus_is_a_blank_where_nothing_else_is_meant() {
-        for (given, meant) in [
+    fn plus_decodes_to_space_except_in_utc_offsets() {
+        for (given, expected) in [
             ("li+hua", "li hua"),
             ("li%2Bhua", "li+hua"),
             ("E+2026-10", "E 2026-10"),
@@ -111,12 +112,12 @@ mod tests {
             ("T1+2", "T1 2"),
             ("+", " "),
         ] {
-            assert_eq!(decode("from", given).as_deref(), Some(meant), "{given}");
+            assert_eq!(decode("from", given).as_deref(), Some(expected), "{given}");
         }
     }
 
     #[test]
-    fn whatever_is_wrong_is_named() {
+    fn errors_name_the_parameter() {
         for (query, code, field) in [
             ("who=1", "unknown_field", "who"),
             ("msisdn=1&msisdn=2", "duplicate_field", "msisdn"),

@@ -1,4 +1,4 @@
-//! HTTP responses: JSON written once, with the headers that say what it is an answer to.
+//! Successful JSON responses and their headers.
 
 use axum::body::Body;
 use axum::http::header::{CONTENT_TYPE, LOCATION};
@@ -9,21 +9,21 @@ use serde::Serialize;
 
 use crate::problem::REPLAYED;
 
-/// Position of the change in the province's log.
+/// Response header with the log index of a write.
 pub const LOG_INDEX: HeaderName = HeaderName::from_static("mpss-log-index");
 
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
 const TRUE: HeaderValue = HeaderValue::from_static("true");
 
-/// Most answers fit into this, in bytes; a longer one grows once.
-const USUAL_BYTES: usize = 1_536;
+/// Initial buffer size in bytes; enough for most responses.
+const INITIAL_CAPACITY: usize = 1_536;
 
-/// The answer to a question.
+/// Returns the 200 response to a read.
 pub fn found(body: &impl Serialize) -> Response {
     json(StatusCode::OK, body)
 }
 
-/// The answer to a change.
+/// Returns the response to a write, with its log index and, for a repeated request, [`REPLAYED`].
 pub fn changed(status: StatusCode, body: &impl Serialize, reply: &Reply) -> Response {
     let mut response = json(status, body);
     let headers = response.headers_mut();
@@ -34,15 +34,15 @@ pub fn changed(status: StatusCode, body: &impl Serialize, reply: &Reply) -> Resp
     response
 }
 
-/// The answer to a change that made something, and where that is found.
+/// Returns the 201 response to a write that created the resource at `location`.
 pub fn created(body: &impl Serialize, reply: &Reply, location: &str) -> Response {
     let mut response = changed(StatusCode::CREATED, body, reply);
-    let location = HeaderValue::from_str(location).expect("paths of ours are ASCII");
+    let location = HeaderValue::from_str(location).expect("API paths are ASCII");
     response.headers_mut().insert(LOCATION, location);
     response
 }
 
-/// The answer to a change that is taken and goes on by itself, and where it is shown.
+/// Returns the 202 response to a write that completes asynchronously and can be polled at `location`.
 pub fn accepted(body: &impl Serialize, reply: &Reply, location: &str) -> Response {
     let mut response = created(body, reply, location);
     *response.status_mut() = StatusCode::ACCEPTED;
@@ -50,8 +50,8 @@ pub fn accepted(body: &impl Serialize, reply: &Reply, location: &str) -> Respons
 }
 
 fn json(status: StatusCode, body: &impl Serialize) -> Response {
-    let mut bytes = Vec::with_capacity(USUAL_BYTES);
-    serde_json::to_writer(&mut bytes, body).expect("answers are structs of texts and numbers");
+    let mut bytes = Vec::with_capacity(INITIAL_CAPACITY);
+    serde_json::to_writer(&mut bytes, body).expect("responses consist of strings and numbers");
     let mut response = Response::new(Body::from(bytes));
     *response.status_mut() = status;
     response.headers_mut().insert(CONTENT_TYPE, JSON);

@@ -1,5 +1,5 @@
-//! Counters and durations of each route. Handles are made once and kept, so that a request costs no
-//! look-up in the recorder.
+//! Request counters and latency histograms by route. Handles are cached, so that a request needs no lookup in the
+//! recorder.
 
 use std::collections::HashMap;
 use std::sync::OnceLock;
@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use axum::http::Method;
 
-/// Statuses that are counted by themselves; any other is counted as `other`.
+/// Statuses with their own label value; all others are counted as `other`.
 const STATUSES: [u16; 16] = [200, 201, 202, 204, 400, 404, 405, 408, 413, 415, 422, 429, 500, 502, 503, 504];
 
-/// Metrics of all routes of one door.
+/// Metrics of all routes of one listener.
 pub struct RouteMetrics {
     routes: HashMap<String, Vec<(Method, Slot)>>,
     unmatched: Slot,
@@ -25,7 +25,7 @@ struct Slot {
 }
 
 impl RouteMetrics {
-    /// Metrics of these routes: path template and methods.
+    /// Creates the metrics of `routes`, given as path template and method.
     pub fn new<'a>(routes: impl IntoIterator<Item = (&'a str, Method)>) -> Self {
         let mut table: HashMap<String, Vec<(Method, Slot)>> = HashMap::new();
         for (path, method) in routes {
@@ -35,11 +35,11 @@ impl RouteMetrics {
         Self { routes: table, unmatched: Slot::new("other", "unmatched") }
     }
 
-    /// Counts one answered request. What the caller made up (paths, methods) never becomes a label.
-    pub(crate) fn record(&self, route: Option<&str>, method: &Method, status: u16, took: Duration) {
+    /// Records one completed request. Unknown paths and methods never become labels.
+    pub(crate) fn record(&self, route: Option<&str>, method: &Method, status: u16, elapsed: Duration) {
         let slots = route.and_then(|route| self.routes.get(route));
         let slot = slots.and_then(|slots| slots.iter().find(|(known, _)| known == method)).map(|(_, slot)| slot);
-        slot.unwrap_or(&self.unmatched).record(status, took);
+        slot.unwrap_or(&self.unmatched).record(status, elapsed);
     }
 }
 
@@ -54,19 +54,19 @@ impl Slot {
         }
     }
 
-    fn record(&self, status: u16, took: Duration) {
+    fn record(&self, status: u16, elapsed: Duration) {
         let counter = |status: String| {
             metrics::counter!("mpss_http_requests_total",
                 "method" => self.method, "route" => self.route.clone(), "status" => status)
         };
         let count = match STATUSES.iter().position(|known| *known == status) {
-            Some(place) => self.statuses[place].get_or_init(|| counter(status.to_string())),
+            Some(index) => self.statuses[index].get_or_init(|| counter(status.to_string())),
             None => self.other.get_or_init(|| counter("other".to_owned())),
         };
         count.increment(1);
         let seconds =
             || metrics::histogram!("mpss_http_seconds", "method" => self.method, "route" => self.route.clone());
-        self.seconds.get_or_init(seconds).record(took);
+        self.seconds.get_or_init(seconds).record(elapsed);
     }
 }
 

@@ -1,5 +1,4 @@
-//! One listening socket, served: bounded connections, time for headers, idle connections ended,
-//! and an end that lets what was begun finish.
+//! HTTP/1.1 server for one listener, with a connection limit, header and idle timeouts, and graceful shutdown.
 
 use std::convert::Infallible;
 use std::future::Future;
@@ -21,29 +20,29 @@ use tokio::sync::watch;
 use tower::Service;
 
 use crate::accept::{Accept, OtherEnd, Proved, key_of_address};
-use crate::connection_limit::{Begun, Place, Places, Progress};
-use crate::unread_body::Shared;
+use crate::connection_limit::{ActiveRequest, ConnectionLimit, Progress, Slot};
+use crate::unread_body::SharedBody;
 
-/// Headers of one request at most, in bytes together.
+/// Maximum total size of a request's headers, in bytes.
 const HEADERS_BYTES_MAX: usize = 16 * 1024;
 /// Keep-alive timeout of an idle connection.
 const IDLE_MAX: Duration = Duration::from_secs(90);
 /// Grace period of a closing listener for requests in progress.
 const CLOSING_MAX: Duration = Duration::from_secs(10);
-/// Callers in the machine's queue at most; it may have a smaller bound of its own (`net.core.somaxconn`).
-const QUEUE: i32 = 4_096;
-/// Pause after the machine refused a connection (no file handles left, say).
-const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
+/// Length of the kernel's accept queue. The kernel caps it at `net.core.somaxconn`.
+const BACKLOG: i32 = 4_096;
+/// Backoff after a failed `accept`, for example when file descriptors are exhausted.
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
 
-/// Bounds of one door.
+/// Limits and timeouts of one listener.
 #[derive(Debug, Clone)]
 pub struct ServeOptions {
-    /// Connections at most. While all places are taken, idle ones make room; where there are none, callers wait in the
-    /// machine's own queue.
+    /// Maximum number of connections. At the limit, idle connections are evicted; if none is idle, new clients wait in
+    /// the kernel's accept queue.
     pub connections_max: usize,
-    /// Connections of one address at most that stay open past `header_deadline` without a credential.
+    /// Maximum number of unauthenticated connections per address that stay open longer than `header_deadline`.
     pub of_address_max: usize,
-    /// A request's headers must have come within this time.
+    /// Timeout for receiving a request's headers.
     pub header_deadline: Duration,
     /// Keep-alive timeout of an idle connection.
     pub idle_max: Duration,
@@ -52,7 +51,7 @@ pub struct ServeOptions {
 }
 
 impl ServeOptions {
-    /// The bounds that the settings name.
+    /// Creates the options from the configuration.
     #[must_use]
     pub fn new(settings: &DoorSettings) -> Self {
         Self {
@@ -65,8 +64,9 @@ impl ServeOptions {
     }
 }
 
-/// Serves `router` on `listener` until `shutdown` becomes true and what was begun is answered, or
-/// `closing_max` is over; in the clear when there is no `handshake`. Needs a tokio runtime.
+/// Serves `router` on `listener`, with TLS if `handshake` is given. Requires a tokio runtime.
+///
+/// Returns after `shutdown` has become `true` and the requests in flight have finished, or `closing_max` has elapsed.
 pub async fn serve(
     listener: std::net::TcpListener,
     handshake: Option<Arc<dyn Handshake>>,
@@ -75,9 +75,9 @@ pub async fn serve(
     seams: Seams,
     shutdown: watch::Receiver<bool>,
 ) {
-    // Listening again changes the length of the queue, which is 128 where nobody says so: a caller who finds it full
-    // tries again after 1 s, 3 s, 7 s.
-    let listening = socket2::SockRef::from(&listener).listen(QUEUE).and_then(|()| listener.set_nonblocking(true));
+    // A second `listen` call raises the backlog from its default of 128. A client that finds the backlog full retries
+    // only after 1 s, 3 s and 7 s.
+    let listening = socket2::SockRef::from(&listener).listen(BACKLOG).and_then(|()| listener.set_nonblocking(true));
     match (listening.and_then(|()| tokio::net::TcpListener::from_std(listener)), handshake) {
         (Ok(listener), Some(handshake)) => {
             serve_on(Greeter::new(listener, handshake), router, options, seams, shutdown).await
@@ -87,7 +87,7 @@ pub async fn serve(
     }
 }
 
-/// The same, wherever connections come from.
+/// Like [`serve`], for any source of connections.
 pub async fn serve_on<A: Accept>(
     mut listener: A,
     router: Router,
@@ -95,15 +95,14 @@ pub async fn serve_on<A: Accept>(
     seams: Seams,
     mut shutdown: watch::Receiver<bool>,
 ) {
-    let places = Places::new(options.connections_max, seams.clock.clone());
+    let limit = ConnectionLimit::new(options.connections_max, seams.clock.clone());
     let options = Arc::new(options);
     loop {
-        // Taking a place before accepting leaves surplus callers in the machine's queue, where they
-        // cost nothing.
+        // Reserving a slot before accepting leaves excess clients in the kernel's queue, where they cost nothing.
         let free = tokio::select! {
             biased;
             () = closed(&mut shutdown) => break,
-            free = places.free() => free,
+            free = limit.free() => free,
         };
         let accepted = tokio::select! {
             biased;
@@ -114,26 +113,26 @@ pub async fn serve_on<A: Accept>(
             Ok(stream) => stream,
             Err(error) => {
                 tracing::warn!(%error, "a connection was not accepted");
-                seams.clock.sleep(ACCEPT_PAUSE).await;
+                seams.clock.sleep(ACCEPT_BACKOFF).await;
                 continue;
             }
         };
-        let place = places.take(free);
+        let slot = limit.take(free);
         let connection =
-            connection(stream, router.clone(), Arc::clone(&options), seams.clone(), shutdown.clone(), place);
+            connection(stream, router.clone(), Arc::clone(&options), seams.clone(), shutdown.clone(), slot);
         seams.spawner.spawn("connection", Box::pin(connection));
     }
     drop(listener);
-    // Every connection holds a place, so all places free means every connection has ended.
-    let over = seams.clock.sleep(options.closing_max);
+    // Every connection holds a slot, so all connections have ended once all slots are free.
+    let timeout = seams.clock.sleep(options.closing_max);
     tokio::select! {
         biased;
-        () = places.empty() => {}
-        () = over => tracing::warn!("requests were still under way when the door closed"),
+        () = limit.empty() => {}
+        () = timeout => tracing::warn!("requests were still under way when the door closed"),
     }
 }
 
-/// Completes when the door is to close; a sender that is gone closes it too.
+/// Waits for the shutdown signal. A dropped sender counts as the signal.
 async fn closed(shutdown: &mut watch::Receiver<bool>) {
     let _ = shutdown.wait_for(|shut| *shut).await;
 }
@@ -144,15 +143,16 @@ async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
     options: Arc<ServeOptions>,
     seams: Seams,
     mut shutdown: watch::Receiver<bool>,
-    mut place: Place,
+    mut slot: Slot,
 ) {
-    let stranger = other_end.address.filter(|_| other_end.holder.is_none()).map(|from| key_of_address(Some(from.0)));
-    let progress = place.progress();
-    let stream = Watched { stream, progress: Arc::clone(&progress) };
+    let limited_address =
+        other_end.address.filter(|_| other_end.holder.is_none()).map(|from| key_of_address(Some(from.0)));
+    let progress = slot.progress();
+    let stream = CountingStream { stream, progress: Arc::clone(&progress) };
     let service = {
-        let (progress, clock, patience) = (Arc::clone(&progress), seams.clock.clone(), options.header_deadline);
+        let (progress, clock, drain_timeout) = (Arc::clone(&progress), seams.clock.clone(), options.header_deadline);
         service_fn(move |request: hyper::Request<Incoming>| {
-            let begun = Begun::new(&progress);
+            let active = ActiveRequest::new(&progress);
             let mut request = request;
             match &other_end.holder {
                 Some(Certified::Node(node)) => drop(request.extensions_mut().insert(*node)),
@@ -163,32 +163,32 @@ async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
                 request.extensions_mut().insert(from);
             }
             let mut request = request.map(Body::new);
-            let unread = Shared::of_large(request.body_mut());
-            let answer = respond(router.clone(), request);
-            let (clock, patience) = (clock.clone(), patience);
+            let unread = SharedBody::if_large(request.body_mut());
+            let response = respond(router.clone(), request);
+            let (clock, drain_timeout) = (clock.clone(), drain_timeout);
             async move {
-                let answer = answer.await;
-                if answer.as_ref().is_ok_and(|answer| answer.extensions().get::<Proved>().is_some()) {
-                    begun.proved();
+                let response = response.await;
+                if response.as_ref().is_ok_and(|response| response.extensions().get::<Proved>().is_some()) {
+                    active.mark_authenticated();
                 }
                 if let Some(unread) = unread {
                     tokio::select! {
-                        () = unread.read_to_its_end() => {}
-                        () = clock.sleep(patience) => {}
+                        () = unread.drain() => {}
+                        () = clock.sleep(drain_timeout) => {}
                     }
                 }
-                answer
+                response
             }
         })
     };
     let connection = hyper::server::conn::http1::Builder::new()
         .max_buf_size(HEADERS_BYTES_MAX)
         .half_close(false)
-        // Header time and idleness are watched below, once a period instead of once a request.
+        // The loop below checks the header and idle timeouts with one timer per period instead of one per request.
         .header_read_timeout(None)
         .serve_connection(TokioIo::new(stream), service);
     let mut connection = std::pin::pin!(connection);
-    let mut seen = progress.look();
+    let mut previous = progress.counters();
     let mut quiet = Duration::ZERO;
     let mut period = seams.clock.sleep(options.header_deadline);
     let mut closing = false;
@@ -201,31 +201,31 @@ async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
                 }
                 return;
             }
-            // What is idle ends now, what is under way after its answer.
+            // An idle connection closes now, a busy one after its response.
             () = closed(&mut shutdown), if !closing => {
                 closing = true;
                 connection.as_mut().graceful_shutdown();
             }
-            () = progress.must_make_room(), if !closing => {
+            () = progress.evicted(), if !closing => {
                 closing = true;
                 connection.as_mut().graceful_shutdown();
             }
             () = &mut period => {
-                if stranger.is_some_and(|address| !place.may_stay(address, options.of_address_max)) {
+                if limited_address.is_some_and(|address| !slot.may_stay(address, options.of_address_max)) {
                     connection.as_mut().graceful_shutdown();
                 }
-                let now = progress.look();
-                if now.answers_begun != now.answers_ended || now.answers_begun != seen.answers_begun {
+                let now = progress.counters();
+                if now.requests_started != now.requests_finished || now.requests_started != previous.requests_started {
                     quiet = Duration::ZERO;
                 } else {
                     quiet += options.header_deadline;
-                    // Bytes without a request: headers that do not end. None: an idle connection.
-                    let begun_to_send = now.bytes_since_answer > 0;
-                    if begun_to_send && seen.bytes_since_answer > 0 || quiet >= options.idle_max {
+                    // Bytes without a complete request mean unfinished headers; no bytes mean an idle connection.
+                    let has_partial_request = now.bytes_since_response > 0;
+                    if has_partial_request && previous.bytes_since_response > 0 || quiet >= options.idle_max {
                         return;
                     }
                 }
-                seen = now;
+                previous = now;
                 period = seams.clock.sleep(options.header_deadline);
             }
         }
@@ -237,13 +237,13 @@ fn respond(mut router: Router, request: Request) -> impl Future<Output = Result<
     router.call(request)
 }
 
-/// A socket that counts what is read from it.
-struct Watched<S> {
+/// A stream that counts the bytes read from it.
+struct CountingStream<S> {
     stream: S,
     progress: Arc<Progress>,
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for Watched<S> {
+impl<S: AsyncRead + Unpin> AsyncRead for CountingStream<S> {
     fn poll_read(
         mut self: std::pin::Pin<&mut Self>,
         context: &mut std::task::Context<'_>,
@@ -257,7 +257,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Watched<S> {
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for Watched<S> {
+impl<S: AsyncWrite + Unpin> AsyncWrite for CountingStream<S> {
     fn poll_write(
         mut self: std::pin::Pin<&mut Self>,
         context: &mut std::task::Context<'_>,

@@ -1,4 +1,4 @@
-//! A door on a real socket.
+//! Tests of the server on a real socket.
 
 #![allow(clippy::unwrap_used, reason = "tests")]
 
@@ -16,25 +16,25 @@ use tokio::sync::{Notify, watch};
 
 use super::*;
 
-/// Timeout of what a test waits for.
-const PATIENCE: Duration = Duration::from_secs(20);
+/// Timeout of each wait in a test.
+const TIMEOUT: Duration = Duration::from_secs(20);
 
-struct Place {
+struct TestServer {
     address: std::net::SocketAddr,
     shutdown: watch::Sender<bool>,
     served: tokio::task::JoinHandle<()>,
-    _folder: tempfile::TempDir,
+    _dir: tempfile::TempDir,
     _port: ReservedPort,
 }
 
-async fn open(router: Router, change: impl FnOnce(&mut ServeOptions)) -> Place {
+async fn open(router: Router, change: impl FnOnce(&mut ServeOptions)) -> TestServer {
     advance_in_steps();
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let seams = Seams {
         clock: Arc::new(TokioClock::new()),
         random: Arc::new(OsRandom),
         spawner: Arc::new(TokioSpawner::new()),
-        disk: Arc::new(FileDisk::open(folder.path()).unwrap()),
+        disk: Arc::new(FileDisk::open(dir.path()).unwrap()),
         transport: Arc::new(TcpTransport::bind("127.0.0.1:0").await.unwrap()),
     };
     let mut options = ServeOptions {
@@ -50,18 +50,18 @@ async fn open(router: Router, change: impl FnOnce(&mut ServeOptions)) -> Place {
     let listener = std::net::TcpListener::bind(address).unwrap();
     let (shutdown, shut) = watch::channel(false);
     let served = tokio::spawn(serve(listener, None, router, options, seams, shut));
-    Place { address, shutdown, served, _folder: folder, _port: port }
+    TestServer { address, shutdown, served, _dir: dir, _port: port }
 }
 
 fn hello() -> Router {
     Router::new().route("/", get(async || "hello")).route("/echo", post(async |body: String| body))
 }
 
-async fn connect(place: &Place) -> TcpStream {
-    TcpStream::connect(place.address).await.unwrap()
+async fn connect(server: &TestServer) -> TcpStream {
+    TcpStream::connect(server.address).await.unwrap()
 }
 
-/// Reads until `end` has come, or the connection has ended.
+/// Reads until the data ends with `end` or the connection closes.
 async fn read_until(stream: &mut TcpStream, end: &str) -> String {
     let mut text = Vec::new();
     let read = async {
@@ -73,23 +73,23 @@ async fn read_until(stream: &mut TcpStream, end: &str) -> String {
             }
         }
     };
-    tokio::time::timeout(PATIENCE, read).await.expect("neither answered nor closed");
+    tokio::time::timeout(TIMEOUT, read).await.expect("no response and not closed");
     String::from_utf8(text).unwrap()
 }
 
 /// Waits until the other side has closed the connection.
 async fn closed(stream: &mut TcpStream) {
     let mut rest = Vec::new();
-    // A reset is as good an end as any.
-    let _ = tokio::time::timeout(PATIENCE, stream.read_to_end(&mut rest)).await.expect("the connection stays open");
+    // A reset also counts as closed.
+    let _ = tokio::time::timeout(TIMEOUT, stream.read_to_end(&mut rest)).await.expect("the connection stays open");
 }
 
 const GET: &[u8] = b"GET / HTTP/1.1\r\nhost: n\r\n\r\n";
 
 #[tokio::test(start_paused = true)]
-async fn a_connection_is_used_again_and_again() {
-    let place = open(hello(), |_| {}).await;
-    let mut stream = connect(&place).await;
+async fn keep_alive_connection_serves_several_requests() {
+    let server = open(hello(), |_| {}).await;
+    let mut stream = connect(&server).await;
     for _ in 0..3 {
         stream.write_all(GET).await.unwrap();
         let text = read_until(&mut stream, "hello").await;
@@ -99,7 +99,7 @@ async fn a_connection_is_used_again_and_again() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn headers_that_do_not_end_end_the_connection_and_a_slow_answer_does_not() {
+async fn header_timeout_closes_unfinished_headers_but_not_slow_responses() {
     let release = Arc::new(Notify::new());
     let wait = Arc::clone(&release);
     let slow = Router::new().route(
@@ -109,32 +109,32 @@ async fn headers_that_do_not_end_end_the_connection_and_a_slow_answer_does_not()
             "hello"
         }),
     );
-    let place = open(slow, |_| {}).await;
-    let mut patient = connect(&place).await;
-    patient.write_all(GET).await.unwrap();
+    let server = open(slow, |_| {}).await;
+    let mut busy = connect(&server).await;
+    busy.write_all(GET).await.unwrap();
     for begin in [&b"G"[..], b"GET / HTTP/1.1\r\nhost: n\r\nx-slow: "] {
-        let mut stream = connect(&place).await;
+        let mut stream = connect(&server).await;
         stream.write_all(begin).await.unwrap();
         closed(&mut stream).await;
     }
-    // Many periods later the one that is being answered is still there.
+    // The connection with a request in flight has survived several header timeouts.
     release.notify_one();
-    assert!(read_until(&mut patient, "hello").await.starts_with("HTTP/1.1 200"));
+    assert!(read_until(&mut busy, "hello").await.starts_with("HTTP/1.1 200"));
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_idle_connection_is_ended_after_its_time() {
-    let place = open(hello(), |options| options.idle_max = Duration::from_millis(300)).await;
-    let mut stream = connect(&place).await;
+async fn idle_connection_is_closed_after_timeout() {
+    let server = open(hello(), |options| options.idle_max = Duration::from_millis(300)).await;
+    let mut stream = connect(&server).await;
     stream.write_all(GET).await.unwrap();
     read_until(&mut stream, "hello").await;
     closed(&mut stream).await;
-    let mut silent = connect(&place).await;
+    let mut silent = connect(&server).await;
     closed(&mut silent).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn more_connections_than_the_bound_wait_their_turn() {
+async fn connection_above_limit_waits_for_a_free_slot() {
     let second_seen = Arc::new(std::sync::atomic::AtomicBool::new(false));
     let seen = Arc::clone(&second_seen);
     let second_path = Router::new().route(
@@ -144,101 +144,102 @@ async fn more_connections_than_the_bound_wait_their_turn() {
             "hello"
         }),
     );
-    let place = open(hello().merge(second_path), |options| options.connections_max = 1).await;
-    let mut first = connect(&place).await;
+    let server = open(hello().merge(second_path), |options| options.connections_max = 1).await;
+    let mut first = connect(&server).await;
     first.write_all(GET).await.unwrap();
     read_until(&mut first, "hello").await;
-    let mut second = connect(&place).await;
+    let mut second = connect(&server).await;
     second.write_all(b"GET /second HTTP/1.1\r\nhost: n\r\n\r\n").await.unwrap();
     for _ in 0..100 {
         first.write_all(GET).await.unwrap();
         read_until(&mut first, "hello").await;
     }
-    assert!(!second_seen.load(Ordering::SeqCst), "answered while the only place was taken");
+    assert!(!second_seen.load(Ordering::SeqCst), "served while the only slot was in use");
     drop(first);
     assert!(read_until(&mut second, "hello").await.starts_with("HTTP/1.1 200"));
 }
 
 #[tokio::test(start_paused = true)]
-async fn idle_connections_make_room_and_busy_ones_do_not() {
-    let (begun, release) = (Arc::new(Notify::new()), Arc::new(Notify::new()));
-    let (tell, wait) = (Arc::clone(&begun), Arc::clone(&release));
+async fn only_idle_connections_are_evicted() {
+    let (started, release) = (Arc::new(Notify::new()), Arc::new(Notify::new()));
+    let (notify, wait) = (Arc::clone(&started), Arc::clone(&release));
     let slow = get(async move || {
-        tell.notify_one();
+        notify.notify_one();
         wait.notified().await;
         "slow"
     });
-    // No test waits for the usual time of an idle connection.
-    let place = open(hello().route("/slow", slow), |options| options.connections_max = 3).await;
-    let (mut busy, mut silent, mut asked) = (connect(&place).await, connect(&place).await, connect(&place).await);
+    // The idle timeout is longer than `TIMEOUT`, so only eviction can close these connections.
+    let server = open(hello().route("/slow", slow), |options| options.connections_max = 3).await;
+    let (mut busy, mut silent, mut used) = (connect(&server).await, connect(&server).await, connect(&server).await);
     busy.write_all(b"GET /slow HTTP/1.1\r\nhost: n\r\n\r\n").await.unwrap();
-    begun.notified().await;
-    asked.write_all(GET).await.unwrap();
-    read_until(&mut asked, "hello").await;
-    // Both newcomers stay, so both idle ones go: they may have fallen idle in the same millisecond.
+    started.notified().await;
+    used.write_all(GET).await.unwrap();
+    read_until(&mut used, "hello").await;
+    // Two new connections stay open, so both idle ones are evicted. Their order is undefined: they may have become idle
+    // in the same millisecond.
     let mut newcomers = Vec::new();
     for _ in 0..2 {
-        let mut new = connect(&place).await;
+        let mut new = connect(&server).await;
         new.write_all(GET).await.unwrap();
         assert!(read_until(&mut new, "hello").await.starts_with("HTTP/1.1 200"));
         newcomers.push(new);
     }
     closed(&mut silent).await;
-    closed(&mut asked).await;
+    closed(&mut used).await;
     release.notify_one();
     assert!(read_until(&mut busy, "slow").await.starts_with("HTTP/1.1 200"));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_door_that_closes_lets_what_was_begun_finish() {
-    let begun = Arc::new(Notify::new());
+async fn shutdown_lets_requests_in_flight_finish() {
+    let started = Arc::new(Notify::new());
     let release = Arc::new(Notify::new());
-    let (tell, wait) = (Arc::clone(&begun), Arc::clone(&release));
+    let (notify, wait) = (Arc::clone(&started), Arc::clone(&release));
     let slow = Router::new().route(
         "/",
         get(async move || {
-            tell.notify_one();
+            notify.notify_one();
             wait.notified().await;
             "hello"
         }),
     );
-    let place = open(slow, |_| {}).await;
-    let (mut busy, mut idle) = (connect(&place).await, connect(&place).await);
+    let server = open(slow, |_| {}).await;
+    let (mut busy, mut idle) = (connect(&server).await, connect(&server).await);
     busy.write_all(GET).await.unwrap();
-    begun.notified().await;
-    place.shutdown.send_replace(true);
+    started.notified().await;
+    server.shutdown.send_replace(true);
     closed(&mut idle).await;
-    assert!(!place.served.is_finished(), "a request is still under way");
+    assert!(!server.served.is_finished(), "a request is still in flight");
     release.notify_one();
     let text = read_until(&mut busy, "hello").await;
     assert!(text.starts_with("HTTP/1.1 200") && text.to_lowercase().contains("connection: close"), "{text}");
-    tokio::time::timeout(PATIENCE, place.served).await.expect("the door stays open").unwrap();
-    assert!(TcpStream::connect(place.address).await.is_err(), "the socket is closed");
+    tokio::time::timeout(TIMEOUT, server.served).await.expect("the server did not stop").unwrap();
+    assert!(TcpStream::connect(server.address).await.is_err(), "the socket is closed");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_door_that_closes_does_not_wait_for_ever() {
-    let begun = Arc::new(Notify::new());
-    let tell = Arc::clone(&begun);
+async fn shutdown_ends_after_grace_period() {
+    let started = Arc::new(Notify::new());
+    let notify = Arc::clone(&started);
     let stuck = Router::new().route(
         "/",
         get(async move || {
-            tell.notify_one();
+            notify.notify_one();
             std::future::pending::<&str>().await
         }),
     );
-    let place = open(stuck, |options| options.closing_max = Duration::from_millis(50)).await;
-    let mut stream = connect(&place).await;
+    let server = open(stuck, |options| options.closing_max = Duration::from_millis(50)).await;
+    let mut stream = connect(&server).await;
     stream.write_all(GET).await.unwrap();
-    begun.notified().await;
-    place.shutdown.send_replace(true);
-    tokio::time::timeout(PATIENCE, place.served).await.expect("the door stays open").unwrap();
+    started.notified().await;
+    server.shutdown.send_replace(true);
+    tokio::time::timeout(TIMEOUT, server.served).await.expect("the server did not stop").unwrap();
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_stranger_beyond_the_share_of_its_address_is_closed() {
-    let place = open(hello(), |options| (options.of_address_max, options.idle_max) = (1, Duration::MAX)).await;
-    let (mut one, mut other) = (connect(&place).await, connect(&place).await);
+async fn unauthenticated_connection_above_address_limit_is_closed() {
+    let server = open(hello(), |options| (options.of_address_max, options.idle_max) = (1, Duration::MAX)).await;
+    let (mut one, mut other) = (connect(&server).await, connect(&server).await);
     let stays = tokio::select! {
         () = closed(&mut one) => &mut other,
         () = closed(&mut other) => &mut one,

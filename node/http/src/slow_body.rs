@@ -1,5 +1,5 @@
-//! A request that waits for its body holds a connection, but no place among the requests in flight: otherwise a few thousand
-//! callers who send a byte a second keep everybody else out.
+//! Protection against slow request bodies. A request that waits for its body releases its in-flight slot; otherwise a
+//! few thousand clients that send one byte per second would block all others.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -12,49 +12,49 @@ use parking_lot::Mutex;
 
 use crate::in_flight::{InFlight, Place};
 
-enum Stage {
+enum State {
     Working {
-        _place: Place,
+        _slot: Place,
     },
     WaitingForBody,
-    /// No place was free when the body was complete.
-    Refused,
-    Answered,
+    /// No slot was free when the body was complete.
+    Rejected,
+    Finished,
 }
 
-/// The place of a request, given up for as long as its body is waited for; given back for good when dropped.
-pub(crate) struct Lease(Arc<Mutex<Stage>>);
+/// A request's in-flight slot, released while the request waits for its body and on drop.
+pub(crate) struct Lease(Arc<Mutex<State>>);
 
 impl Lease {
-    /// Ties `place` to `body`.
-    pub(crate) fn new(place: Place, in_flight: &InFlight, body: &mut Body) -> Self {
-        let stage = Arc::new(Mutex::new(Stage::Working { _place: place }));
+    /// Wraps `body` so that it releases and reacquires `slot`.
+    pub(crate) fn new(slot: Place, in_flight: &InFlight, body: &mut Body) -> Self {
+        let state = Arc::new(Mutex::new(State::Working { _slot: slot }));
         if !body.is_end_stream() {
-            let (stage, in_flight) = (Arc::clone(&stage), in_flight.clone());
-            *body = Body::new(Arriving { body: std::mem::take(body), stage, in_flight });
+            let (state, in_flight) = (Arc::clone(&state), in_flight.clone());
+            *body = Body::new(LeasedBody { body: std::mem::take(body), state, in_flight });
         }
-        Self(stage)
+        Self(state)
     }
 
-    /// True when the handler was denied the end of the body for want of a place, so that it has done nothing.
-    pub(crate) fn was_refused(&self) -> bool {
-        matches!(*self.0.lock(), Stage::Refused)
+    /// Returns `true` if reading the body failed because no slot was free. The handler has then had no effect.
+    pub(crate) fn was_rejected(&self) -> bool {
+        matches!(*self.0.lock(), State::Rejected)
     }
 }
 
 impl Drop for Lease {
     fn drop(&mut self) {
-        *self.0.lock() = Stage::Answered;
+        *self.0.lock() = State::Finished;
     }
 }
 
-struct Arriving {
+struct LeasedBody {
     body: Body,
-    stage: Arc<Mutex<Stage>>,
+    state: Arc<Mutex<State>>,
     in_flight: InFlight,
 }
 
-impl HttpBody for Arriving {
+impl HttpBody for LeasedBody {
     type Data = Bytes;
     type Error = axum::Error;
 
@@ -63,15 +63,15 @@ impl HttpBody for Arriving {
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
         let polled = Pin::new(&mut self.body).poll_frame(context);
-        let mut stage = self.stage.lock();
-        match (&*stage, &polled) {
-            (Stage::Working { .. }, Poll::Pending) => *stage = Stage::WaitingForBody,
-            (Stage::WaitingForBody, Poll::Ready(frame)) if frame.is_none() || self.body.is_end_stream() => {
-                let Some(place) = self.in_flight.enter() else {
-                    *stage = Stage::Refused;
+        let mut state = self.state.lock();
+        match (&*state, &polled) {
+            (State::Working { .. }, Poll::Pending) => *state = State::WaitingForBody,
+            (State::WaitingForBody, Poll::Ready(frame)) if frame.is_none() || self.body.is_end_stream() => {
+                let Some(slot) = self.in_flight.enter() else {
+                    *state = State::Rejected;
                     return Poll::Ready(Some(Err(axum::Error::new("too many requests in flight"))));
                 };
-                *stage = Stage::Working { _place: place };
+                *state = State::Working { _slot: slot };
             }
             _ => {}
         }

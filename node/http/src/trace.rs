@@ -1,11 +1,11 @@
-//! Distributed tracing: the W3C `traceparent` header, taken from whoever asks and passed on.
+//! Distributed tracing: parses the W3C `traceparent` header of a request.
 
 use axum::http::{HeaderMap, HeaderName};
 
 /// The header of W3C Trace Context.
 pub const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
 
-/// The trace id of a well-formed `traceparent`: 32 lower-case hex digits, not all zero.
+/// Returns the trace id (32 lower-case hex digits, not all zero) if `traceparent` is well formed.
 pub fn trace_id(headers: &HeaderMap) -> Option<&str> {
     let text = headers.get(TRACEPARENT)?.to_str().ok()?;
     let mut parts = text.split('-');
@@ -30,10 +30,10 @@ mod tests {
     use axum::http::HeaderValue;
 
     #[test]
-    fn only_well_formed_contexts_are_followed() {
+    fn malformed_traceparent_is_ignored() {
         let mut headers = HeaderMap::new();
         assert_eq!(trace_id(&headers), None);
-        for (text, good) in [
+        for (text, is_valid) in [
             ("00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01", true),
             ("01-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01-more", true),
             ("00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01-more", false),
@@ -44,7 +44,7 @@ mod tests {
             ("", false),
         ] {
             headers.insert(TRACEPARENT, HeaderValue::from_static(text));
-            assert_eq!(trace_id(&headers), good.then_some("4bf92f3577b34da6a3ce929d0e0e4736"), "{text}");
+            assert_eq!(trace_id(&headers), is_valid.then_some("4bf92f3577b34da6a3ce929d0e0e4736"), "{text}");
         }
     }
 }

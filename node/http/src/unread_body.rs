@@ -1,5 +1,5 @@
-//! Bodies that an answer does not need. Many clients send all of a body before they look at the answer, so a connection that is
-//! closed over the rest shows them a broken pipe instead.
+//! Draining of request bodies that the handler did not read. Many clients send the whole body before they read the
+//! response, so closing the connection early would show them a broken pipe instead of the response.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -11,22 +11,22 @@ use http_body_util::BodyExt;
 use hyper::body::{Frame, SizeHint};
 use parking_lot::Mutex;
 
-use crate::whole_body::THROWN_AWAY_BYTES_MAX;
+use crate::whole_body::DRAIN_BYTES_MAX;
 
-/// A body of so many bytes arrives with its headers, or is in the machine's buffers, when it is answered.
+/// Size in bytes up to which a body arrives with its headers or fits into the kernel's buffers.
 const SMALL_BYTES: u64 = 64 << 10;
 
-/// A body that may be read on after whoever was given it has answered.
+/// A request body that the server can continue to read after the handler has returned.
 #[derive(Clone)]
-pub(crate) struct Shared(Arc<Mutex<Body>>);
+pub(crate) struct SharedBody(Arc<Mutex<Body>>);
 
-impl Shared {
-    /// Keeps hold of a body that may be large; `None` for a small one, and for one that is announced so large that nobody reads it
-    /// to its end: its sender is answered at once.
-    pub(crate) fn of_large(body: &mut Body) -> Option<Self> {
+impl SharedBody {
+    /// Shares `body` if it may be large. Returns `None` for a small body, and for one whose announced size is too large
+    /// to drain; the response is then sent at once.
+    pub(crate) fn if_large(body: &mut Body) -> Option<Self> {
         let announced = body.size_hint();
         let is_small = announced.upper().is_some_and(|bytes| bytes <= SMALL_BYTES);
-        if is_small || announced.lower() > THROWN_AWAY_BYTES_MAX as u64 {
+        if is_small || announced.lower() > DRAIN_BYTES_MAX as u64 {
             return None;
         }
         let shared = Self(Arc::new(Mutex::new(std::mem::take(body))));
@@ -34,19 +34,19 @@ impl Shared {
         Some(shared)
     }
 
-    /// Reads what is left and throws it away, up to a bound.
-    pub(crate) async fn read_to_its_end(mut self) {
+    /// Reads and discards the rest of the body, up to [`DRAIN_BYTES_MAX`].
+    pub(crate) async fn drain(mut self) {
         let mut bytes = 0;
         while let Some(Ok(frame)) = self.frame().await {
             bytes += frame.data_ref().map_or(0, Bytes::len);
-            if bytes > THROWN_AWAY_BYTES_MAX {
+            if bytes > DRAIN_BYTES_MAX {
                 return;
             }
         }
     }
 }
 
-impl HttpBody for Shared {
+impl HttpBody for SharedBody {
     type Data = Bytes;
     type Error = axum::Error;
 
@@ -70,19 +70,19 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn what_nobody_has_read_is_read_after_the_answer() {
+    async fn unread_body_is_drained_after_the_handler() {
         let read = Arc::new(AtomicUsize::new(0));
         let count = read.clone();
-        let pieces = (0..48).map(move |_| {
+        let chunks = (0..48).map(move |_| {
             count.fetch_add(1, Relaxed);
             Ok::<_, std::io::Error>(Bytes::from_static(&[0; 65_536]))
         });
-        let mut body = Body::from_stream(futures::stream::iter(pieces));
-        let shared = Shared::of_large(&mut body).expect("nobody knows how large it is");
+        let mut body = Body::from_stream(futures::stream::iter(chunks));
+        let shared = SharedBody::if_large(&mut body).expect("the size is unknown");
         assert!(body.frame().await.is_some());
         drop(body);
-        shared.read_to_its_end().await;
+        shared.drain().await;
         assert_eq!(read.load(Relaxed), 48);
-        assert!(Shared::of_large(&mut Body::from("small")).is_none());
+        assert!(SharedBody::if_large(&mut Body::from("small")).is_none());
     }
 }

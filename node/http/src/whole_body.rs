@@ -1,4 +1,4 @@
-//! Reading a request's body whole, bounded in bytes and time.
+//! Reads a complete request body, with a size limit and a timeout.
 
 use std::task::Poll;
 use std::time::Duration;
@@ -12,19 +12,22 @@ use mpss_runtime::Clock;
 
 use crate::{EdgeCode, Problem};
 
-/// Bytes of a body that is too large that are still read and thrown away, so that the caller gets to
-/// read the answer instead of a broken connection: many clients send all of it before they look. The deadline bounds it too.
-pub(crate) const THROWN_AWAY_BYTES_MAX: usize = 16 << 20;
+/// Number of excess bytes of an oversized body that are read and discarded. Many clients send the whole body before
+/// they read the response, and would otherwise see a broken connection. The timeout still applies.
+pub(crate) const DRAIN_BYTES_MAX: usize = 16 << 20;
 
 /// Size and time limits of a body.
 pub struct BodyBounds {
-    /// Bytes at most.
+    /// Maximum size in bytes.
     pub bytes_max: usize,
-    /// Time in which it must have come.
+    /// Timeout for receiving the whole body.
     pub deadline: Duration,
 }
 
-/// The whole body, or why not.
+/// Reads the whole body.
+///
+/// # Errors
+/// [`EdgeCode::BodyTooLarge`] above the size limit; [`EdgeCode::BodyIncomplete`] on a timeout or a read error.
 pub async fn whole_body(
     headers: &HeaderMap,
     body: Body,
@@ -32,19 +35,19 @@ pub async fn whole_body(
     clock: &dyn Clock,
 ) -> Result<Bytes, Problem> {
     let announced = headers.get(CONTENT_LENGTH).and_then(|value| value.to_str().ok()?.parse::<u64>().ok());
-    if announced.is_some_and(|bytes| bytes > (bounds.bytes_max + THROWN_AWAY_BYTES_MAX) as u64) {
+    if announced.is_some_and(|bytes| bytes > (bounds.bytes_max + DRAIN_BYTES_MAX) as u64) {
         return Err(too_large(bounds.bytes_max));
     }
     let mut whole = std::pin::pin!(collect(body, bounds.bytes_max));
-    // Most bodies arrive together with their headers: those set no timer.
+    // Most bodies arrive with their headers and need no timer.
     if let Poll::Ready(read) = futures::poll!(&mut whole) {
         return read;
     }
-    let over = clock.sleep(bounds.deadline);
+    let timeout = clock.sleep(bounds.deadline);
     tokio::select! {
         biased;
         read = &mut whole => read,
-        () = over => Err(EdgeCode::BodyIncomplete.into()),
+        () = timeout => Err(EdgeCode::BodyIncomplete.into()),
     }
 }
 
@@ -53,16 +56,16 @@ async fn collect(mut body: Body, bytes_max: usize) -> Result<Bytes, Problem> {
     let mut bytes = 0_usize;
     while let Some(frame) = body.frame().await {
         let frame = frame.map_err(|_| Problem::edge(EdgeCode::BodyIncomplete))?;
-        // Trailers say nothing that is understood here.
+        // Trailers are ignored.
         let Ok(data) = frame.into_data() else { continue };
         bytes += data.len();
-        if bytes > bytes_max + THROWN_AWAY_BYTES_MAX {
+        if bytes > bytes_max + DRAIN_BYTES_MAX {
             return Err(too_large(bytes_max));
         }
         if bytes > bytes_max {
             (first, more) = (Bytes::new(), BytesMut::new());
         } else if first.is_empty() && more.is_empty() {
-            // The usual body is one piece, and is not copied.
+            // Most bodies are one chunk, which is not copied.
             first = data;
         } else {
             more.extend_from_slice(&std::mem::take(&mut first));
@@ -94,9 +97,9 @@ mod tests {
     use super::*;
     use mpss_runtime::BoxFuture;
 
-    /// Time that is over as soon as anybody waits for it.
-    struct Impatient;
-    impl Clock for Impatient {
+    /// A clock whose timers expire immediately.
+    struct ExpiredClock;
+    impl Clock for ExpiredClock {
         fn monotonic(&self) -> Duration {
             Duration::ZERO
         }
@@ -108,50 +111,50 @@ mod tests {
         }
     }
 
-    async fn read(pieces: &[&'static [u8]], bytes_max: usize) -> Result<Bytes, Problem> {
-        let pieces: Vec<_> = pieces.iter().map(|piece| Ok::<_, std::io::Error>(Bytes::from_static(piece))).collect();
+    async fn read(chunks: &[&'static [u8]], bytes_max: usize) -> Result<Bytes, Problem> {
+        let chunks: Vec<_> = chunks.iter().map(|chunk| Ok::<_, std::io::Error>(Bytes::from_static(chunk))).collect();
         let bounds = BodyBounds { bytes_max, deadline: Duration::ZERO };
-        let body = Body::from_stream(futures::stream::iter(pieces));
-        whole_body(&HeaderMap::new(), body, &bounds, &Impatient).await
+        let body = Body::from_stream(futures::stream::iter(chunks));
+        whole_body(&HeaderMap::new(), body, &bounds, &ExpiredClock).await
     }
 
     #[tokio::test(start_paused = true)]
-    async fn pieces_are_put_together_up_to_the_bound() {
+    async fn chunks_are_joined_up_to_the_size_limit() {
         assert_eq!(read(&[], 4).await.expect("empty"), "");
         assert_eq!(read(&[b"abcd"], 4).await.expect("fits"), "abcd");
         assert_eq!(read(&[b"a", b"", b"bc", b"d"], 4).await.expect("fits"), "abcd");
-        for pieces in [&[b"abcde".as_slice()][..], &[b"abcd", b"e"], &[b"a", b"bcde", b"f"]] {
-            assert_eq!(read(pieces, 4).await.expect_err("too large").code(), "body_too_large");
+        for chunks in [&[b"abcde".as_slice()][..], &[b"abcd", b"e"], &[b"a", b"bcde", b"f"]] {
+            assert_eq!(read(chunks, 4).await.expect_err("too large").code(), "body_too_large");
         }
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_body_that_is_too_large_is_read_to_its_end_so_that_its_sender_reads_the_refusal() {
+    async fn oversized_body_is_drained_before_the_error() {
         let read = Arc::new(AtomicUsize::new(0));
         let count = read.clone();
-        let pieces = (0..48).map(move |_| {
+        let chunks = (0..48).map(move |_| {
             count.fetch_add(1, Relaxed);
             Ok::<_, std::io::Error>(Bytes::from_static(&[0; 65_536]))
         });
         let bounds = BodyBounds { bytes_max: 4, deadline: Duration::ZERO };
-        let body = Body::from_stream(futures::stream::iter(pieces));
-        let problem = whole_body(&HeaderMap::new(), body, &bounds, &Impatient).await.expect_err("too large");
+        let body = Body::from_stream(futures::stream::iter(chunks));
+        let problem = whole_body(&HeaderMap::new(), body, &bounds, &ExpiredClock).await.expect_err("too large");
         assert_eq!((problem.code(), read.load(Relaxed)), ("body_too_large", 48));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_body_that_never_ends_or_breaks_is_given_up() {
+    async fn stalled_broken_or_endless_body_is_rejected() {
         let bounds = BodyBounds { bytes_max: 4, deadline: Duration::ZERO };
         let never = Body::from_stream(futures::stream::pending::<Result<Bytes, std::io::Error>>());
-        let problem = whole_body(&HeaderMap::new(), never, &bounds, &Impatient).await.expect_err("too slow");
+        let problem = whole_body(&HeaderMap::new(), never, &bounds, &ExpiredClock).await.expect_err("too slow");
         assert_eq!((problem.code(), problem.status()), ("body_incomplete", 408));
         let broken = Body::from_stream(futures::stream::iter([Err::<Bytes, _>(std::io::Error::other("gone"))]));
-        let problem = whole_body(&HeaderMap::new(), broken, &bounds, &Impatient).await.expect_err("broken");
+        let problem = whole_body(&HeaderMap::new(), broken, &bounds, &ExpiredClock).await.expect_err("broken");
         assert_eq!(problem.code(), "body_incomplete");
         let endless = Body::from_stream(futures::stream::repeat_with(|| {
             Ok::<_, std::io::Error>(Bytes::from_static(&[0; 65_536]))
         }));
-        let problem = whole_body(&HeaderMap::new(), endless, &bounds, &Impatient).await.expect_err("too large");
+        let problem = whole_body(&HeaderMap::new(), endless, &bounds, &ExpiredClock).await.expect_err("too large");
         assert_eq!(problem.code(), "body_too_large");
     }
 }

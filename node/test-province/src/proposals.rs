@@ -1,4 +1,4 @@
-//! For tests: the changes that a request has brought into the log, each with its caller.
+//! Records the commands that a request proposes, each with its caller.
 
 use std::fmt::{Debug, Write};
 use std::sync::{Arc, Once};
@@ -9,12 +9,12 @@ use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::{Context, Layer, SubscriberExt};
 
-/// Proposals as `caller: command`, in their order.
-type Seen = Arc<Mutex<Vec<String>>>;
+/// Proposals as `caller: command`, in order.
+type Proposals = Arc<Mutex<Vec<String>>>;
 
 tokio::task_local! {
-    /// What the request of this task has proposed.
-    static SEEN: Seen;
+    /// The proposals of the current task's request.
+    static PROPOSALS: Proposals;
 }
 
 #[derive(Default)]
@@ -38,33 +38,33 @@ impl Visit for Proposal {
     }
 }
 
-struct Listener;
+struct Recorder;
 
-impl<S: Subscriber> Layer<S> for Listener {
+impl<S: Subscriber> Layer<S> for Recorder {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
         let mut proposal = Proposal::default();
         event.record(&mut proposal);
-        // Other tests of the process are heard too, and have no list.
-        let _ = SEEN.try_with(|seen| seen.lock().push(format!("{}: {}", proposal.caller, proposal.verb)));
+        // Events of other tests in this process arrive too; their tasks have no list.
+        let _ = PROPOSALS.try_with(|recorded| recorded.lock().push(format!("{}: {}", proposal.caller, proposal.verb)));
     }
 }
 
-/// One subscriber for the whole process: one for each test would be asked, or not, by whichever test comes first.
-fn listen() {
+/// Installs one subscriber for the process. With one per test, the first test would decide which callsites are enabled.
+fn install_recorder() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
         let proposals = Targets::new().with_target("mpss_core::context", Level::DEBUG);
-        let subscriber = tracing_subscriber::registry().with(Listener.with_filter(proposals));
+        let subscriber = tracing_subscriber::registry().with(Recorder.with_filter(proposals));
         tracing::subscriber::set_global_default(subscriber).expect("no test has another one");
         tracing::callsite::rebuild_interest_cache();
     });
 }
 
-/// What `request` gives, and the changes it has proposed for its callers.
+/// Runs `request` and returns its output with the commands that it proposed on behalf of callers.
 pub async fn proposals<T>(request: impl Future<Output = T>) -> (T, Vec<String>) {
-    listen();
-    let seen = Seen::default();
-    let result = SEEN.scope(seen.clone(), request).await;
-    let proposals = seen.lock().clone();
+    install_recorder();
+    let recorded = Proposals::default();
+    let result = PROPOSALS.scope(recorded.clone(), request).await;
+    let proposals = recorded.lock().clone();
     (result, proposals)
 }

@@ -1,11 +1,11 @@
-//! Amounts in requests: what is none is refused with the name of its field.
+//! Validation of amounts in requests.
 
 use mpss_core::amount::parse_amount;
 use mpss_domain::Money;
 
 use crate::{EdgeCode, Problem};
 
-/// Reads the amount of a field, in yuan, as [`parse_amount`] does.
+/// Parses an amount in yuan with [`parse_amount`]. The error names `field`.
 pub fn amount(field: &'static str, text: &str) -> Result<Money, Problem> {
     parse_amount(text).map_err(|error| Problem::field(EdgeCode::InvalidAmount, field, error.0))
 }
@@ -15,7 +15,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_people_write_is_understood() {
+    fn decimal_yuan_amounts_are_parsed() {
         for (text, fen) in [
             ("0.00", 0),
             ("0", 0),
@@ -31,7 +31,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_else_is_refused_by_field() {
+    fn invalid_amount_error_names_the_field() {
         for text in [
             "",
             " ",

@@ -1,5 +1,5 @@
-//! CSV files as spreadsheets write them: lines that end in any of the usual ways, empty cells behind the last column, empty
-//! rows behind the last one, fields with a line break, and encodings that nobody names.
+//! Parsing of CSV files exported by spreadsheets. Accepts any line ending, trailing empty cells and rows, and fields
+//! with line breaks, and detects an undeclared encoding.
 
 use csv::StringRecord;
 use encoding_rs::{Encoding, GB18030, GBK, UTF_8};
@@ -8,70 +8,70 @@ use crate::{EdgeCode, Problem};
 
 const WINDOWS_GBK: [&str; 4] = ["cp936", "ms936", "936", "windows-936"];
 
-/// Lines of the file that one row can be spread over by line breaks in its fields.
+/// Maximum number of continuation lines of a row whose fields contain line breaks.
 const ROW_LINES_MAX: usize = 16;
 
-/// A file, cut into its header and its rows.
+/// A parsed CSV file.
 #[derive(Debug)]
 pub struct CsvFile {
-    /// Names of the columns; none behind the last one that has a name.
+    /// Column names, without trailing empty ones.
     pub header: StringRecord,
-    /// Rows in which something stands, each with the number of its first line, counting from 1, and as many fields as the
-    /// header; or what is wrong with it.
+    /// Non-empty rows: the number of the row's first line (from 1), and either one field per column or the row's error.
     pub rows: Vec<(u64, Result<StringRecord, Problem>)>,
 }
 
-/// The text of a file, by the charset of its content type, or UTF-8. What can not be read so becomes U+FFFD, which no field
-/// may hold, so that it is refused by the line it stands in.
+/// Decodes a file with the charset of its content type, by default UTF-8. Invalid bytes become U+FFFD, which text
+/// validation rejects, so that only the affected row fails.
 ///
 /// # Errors
-/// [`EdgeCode::UnsupportedMediaType`] for an encoding that is not taken; [`EdgeCode::InvalidText`] for a file that is in
-/// GB18030 and does not say so, or may be.
+/// [`EdgeCode::UnsupportedMediaType`] for an unsupported encoding; [`EdgeCode::InvalidText`] if the file is or may be
+/// GB18030 but does not declare it.
 pub fn decode(content_type: &str, bytes: &[u8]) -> Result<String, Problem> {
     let parameters = content_type.split(';').skip(1).filter_map(|parameter| parameter.trim().split_once('='));
     let mut charset = parameters.filter(|(name, _)| name.trim().eq_ignore_ascii_case("charset"));
     let label = charset.next().map(|(_, label)| label.trim().trim_matches(['"', '\'']));
     let encoding = match label {
         None => Some(UTF_8),
-        // Names of the same encoding at Windows.
+        // Windows names for GBK.
         Some(label) if WINDOWS_GBK.iter().any(|name| label.eq_ignore_ascii_case(name)) => Some(GBK),
         Some(label) if label.eq_ignore_ascii_case("us-ascii") || label.eq_ignore_ascii_case("ascii") => Some(UTF_8),
         Some(label) => Encoding::for_label(label.as_bytes()).filter(|known| [UTF_8, GB18030, GBK].contains(known)),
     };
-    // GBK is GB18030's own first half.
+    // GBK is a subset of GB18030.
     let Some(encoding) = encoding.map(|known| if known == GBK { GB18030 } else { known }) else {
         let detail = "a file is encoded in UTF-8, or in GB18030 when the charset says so";
         return Err(Problem::field(EdgeCode::UnsupportedMediaType, "content-type", detail));
     };
-    let refuse = |detail: &str| Err(Problem::field(EdgeCode::InvalidText, "body", detail.to_owned()));
-    // A byte order mark at the beginning goes, and counts more than a charset.
+    let reject = |detail: &str| Err(Problem::field(EdgeCode::InvalidText, "body", detail.to_owned()));
+    // A byte order mark is removed and overrides the charset.
     let (text, read_as, damaged) = encoding.decode(bytes);
-    if damaged && read_as == UTF_8 && is_mostly_lost(&text) && !GB18030.decode_without_bom_handling(bytes).1 {
-        return refuse("the file is not UTF-8 but reads as GB18030: say so by `charset=gb18030`, or save it as UTF-8");
+    if damaged && read_as == UTF_8 && is_mostly_invalid(&text) && !GB18030.decode_without_bom_handling(bytes).1 {
+        return reject("the file is not UTF-8 but reads as GB18030: say so by `charset=gb18030`, or save it as UTF-8");
     }
-    if label.is_none() && !bytes.starts_with("\u{feff}".as_bytes()) && is_rather_chinese(&text, bytes) {
-        return refuse("the file can be UTF-8 or GB18030: say which by `charset=utf-8` or `charset=gb18030`");
+    if label.is_none() && !bytes.starts_with("\u{feff}".as_bytes()) && is_likely_gb18030(&text, bytes) {
+        return reject("the file can be UTF-8 or GB18030: say which by `charset=utf-8` or `charset=gb18030`");
     }
     Ok(text.into_owned())
 }
 
-/// True when more of a text could not be read than is Chinese in it: what is read so is in another encoding, and not damaged.
-fn is_mostly_lost(text: &str) -> bool {
-    let lost = text.chars().filter(|letter| *letter == char::REPLACEMENT_CHARACTER).count();
-    lost > text.chars().filter(|letter| *letter >= '\u{800}').count() - lost
+/// Returns `true` if `text` has more replacement characters than valid CJK ones, which indicates a wrong encoding
+/// rather than corruption.
+fn is_mostly_invalid(text: &str) -> bool {
+    let lost = text.chars().filter(|character| *character == char::REPLACEMENT_CHARACTER).count();
+    lost > text.chars().filter(|character| *character >= '\u{800}').count() - lost
 }
 
-/// True when a text has no letter that is beyond Europe's, and its bytes are Chinese characters in GB18030: a few words in
-/// GBK are valid UTF-8 by accident.
-fn is_rather_chinese(text: &str, bytes: &[u8]) -> bool {
-    if text.is_ascii() || text.chars().any(|letter| letter >= '\u{800}') {
+/// Returns `true` if `text` has no character from U+0800 up and `bytes` are valid Chinese in GB18030. Some short GBK
+/// strings are also valid UTF-8.
+fn is_likely_gb18030(text: &str, bytes: &[u8]) -> bool {
+    if text.is_ascii() || text.chars().any(|character| character >= '\u{800}') {
         return false;
     }
     let (chinese, damaged) = GB18030.decode_without_bom_handling(bytes);
-    !damaged && chinese.chars().all(|letter| letter.is_ascii() || ('\u{4e00}'..='\u{9fff}').contains(&letter))
+    !damaged && chinese.chars().all(|character| character.is_ascii() || ('\u{4e00}'..='\u{9fff}').contains(&character))
 }
 
-/// One line of the file: its place, without its end, and the beginning of the next one; all in bytes.
+/// Byte offsets of a line: its start, its end without the terminator, and the start of the next line.
 #[derive(Clone, Copy)]
 struct Line {
     from: usize,
@@ -79,7 +79,7 @@ struct Line {
     next: usize,
 }
 
-/// The lines from a place on; found as they are asked for, because a file may be millions of them.
+/// Returns the lines from byte offset `from`. Lazy, because a file may have millions of lines.
 fn lines_from(text: &str, from: usize) -> impl Iterator<Item = Line> {
     let line = move |from: usize| {
         let rest = text.as_bytes().get(from..).filter(|rest| !rest.is_empty())?;
@@ -90,48 +90,48 @@ fn lines_from(text: &str, from: usize) -> impl Iterator<Item = Line> {
     std::iter::successors(line(from), move |before| line(before.next))
 }
 
-/// Number of fields up to the last one in which something stands.
+/// Returns the number of fields up to the last non-empty one.
 fn filled_in(fields: &StringRecord) -> usize {
     (0..fields.len()).rfind(|at| !fields[*at].is_empty()).map_or(0, |last| last + 1)
 }
 
-fn closes_its_quotes(text: &str) -> bool {
+fn has_balanced_quotes(text: &str) -> bool {
     text.bytes().filter(|byte| *byte == b'"').count() % 2 == 0
 }
 
-/// The fields of a row whose quotes close; `None` for what is not one row.
+/// Parses a row with balanced quotes. Returns `None` unless `text` is exactly one row.
 fn fields_of(text: &str) -> Option<StringRecord> {
     let mut reader = csv::ReaderBuilder::new();
     reader.has_headers(false).trim(csv::Trim::All).buffer_capacity(text.len().max(1));
     let (mut fields, mut more) = (StringRecord::new(), StringRecord::new());
     let mut reader = reader.flexible(true).from_reader(text.as_bytes());
     reader.read_record(&mut fields).ok().filter(|read| *read)?;
-    // Quotes in the middle of a field close nothing: lines that were put together because of them are several rows.
+    // A quote inside a field does not open a quoted field, so lines that were joined because of it are several rows.
     reader.read_record(&mut more).ok().filter(|read| !read)?;
     Some(fields)
 }
 
 impl CsvFile {
-    /// Cuts a file, up to one row more than `rows_max`; `None` when it has no line that could name its columns.
+    /// Parses a file, stopping after `rows_max + 1` rows. Returns `None` if it has no valid header line.
     pub fn read(text: &str, rows_max: usize) -> Option<Self> {
-        let told = |line: &Line| &text[line.from..line.to];
-        let (skipped, first) = lines_from(text, 0).enumerate().find(|(_, line)| !told(line).trim().is_empty())?;
-        let mut header = Some(told(&first)).filter(|text| closes_its_quotes(text)).and_then(fields_of)?;
+        let text_of = |line: &Line| &text[line.from..line.to];
+        let (skipped, first) = lines_from(text, 0).enumerate().find(|(_, line)| !text_of(line).trim().is_empty())?;
+        let mut header = Some(text_of(&first)).filter(|text| has_balanced_quotes(text)).and_then(fields_of)?;
         header.truncate(filled_in(&header));
-        let is_row = |line: &Line| matches!(understood(told(line), header.len()), Some(Ok(_)));
+        let is_row = |line: &Line| matches!(parse_row(text_of(line), header.len()), Some(Ok(_)));
         let (mut rows, mut number, mut from) = (Vec::new(), skipped as u64 + 2, first.next);
         while let Some(mut line) = lines_from(text, from).next().filter(|_| rows.len() <= rows_max) {
             let mut lines = 1;
-            if !closes_its_quotes(told(&line)) {
-                // A field with a line break goes on in lines that are no rows themselves.
+            if !has_balanced_quotes(text_of(&line)) {
+                // A field with a line break continues only on lines that are not valid rows themselves.
                 let more = lines_from(text, line.next).take(ROW_LINES_MAX).take_while(|line| !is_row(line));
-                let is_whole = |text: &str| closes_its_quotes(text) && fields_of(text).is_some();
+                let is_whole = |text: &str| has_balanced_quotes(text) && fields_of(text).is_some();
                 let end = (2..).zip(more).find(|(_, last)| is_whole(&text[line.from..last.to]));
                 if let Some((count, last)) = end {
                     (lines, line) = (count, Line { from: line.from, ..last });
                 }
             }
-            if let Some(row) = understood(told(&line), header.len()) {
+            if let Some(row) = parse_row(text_of(&line), header.len()) {
                 rows.push((number, row));
             }
             (number, from) = (number + lines, line.next);
@@ -140,58 +140,60 @@ impl CsvFile {
     }
 }
 
-/// Where each of the known columns stands in a header; `None` where it is missing and need not be there.
+/// Returns the index of each `known` column in `header`, or `None` for a missing optional column.
 ///
 /// # Errors
-/// A problem that names the column: [`EdgeCode::UnknownField`], [`EdgeCode::DuplicateField`], [`EdgeCode::MissingField`].
+/// A problem that names the column: [`EdgeCode::UnknownField`], [`EdgeCode::DuplicateField`],
+/// [`EdgeCode::MissingField`].
 pub fn places_of<const COLUMNS: usize>(
     header: &StringRecord,
     known: [&'static str; COLUMNS],
     is_required: impl Fn(usize) -> bool,
 ) -> Result<[Option<usize>; COLUMNS], Problem> {
-    let refuse = |code, name: &str, detail: String| Err(Problem::field(code, name.to_owned(), detail));
-    let mut places = [None; COLUMNS];
-    for (place, name) in header.iter().enumerate() {
+    let reject = |code, name: &str, detail: String| Err(Problem::field(code, name.to_owned(), detail));
+    let mut indexes = [None; COLUMNS];
+    for (index, name) in header.iter().enumerate() {
         let Some(column) = known.iter().position(|known| *known == name) else {
-            return refuse(EdgeCode::UnknownField, name, format!("known here: {}", known.join(", ")));
+            return reject(EdgeCode::UnknownField, name, format!("known here: {}", known.join(", ")));
         };
-        if places[column].replace(place).is_some() {
-            return refuse(EdgeCode::DuplicateField, name, "this column is there twice".to_owned());
+        if indexes[column].replace(index).is_some() {
+            return reject(EdgeCode::DuplicateField, name, "this column is there twice".to_owned());
         }
     }
-    match (0..COLUMNS).find(|column| places[*column].is_none() && is_required(*column)) {
-        Some(missing) => refuse(EdgeCode::MissingField, known[missing], "this column is required".to_owned()),
-        None => Ok(places),
+    match (0..COLUMNS).find(|column| indexes[*column].is_none() && is_required(*column)) {
+        Some(missing) => reject(EdgeCode::MissingField, known[missing], "this column is required".to_owned()),
+        None => Ok(indexes),
     }
 }
 
-/// A row with as many fields as there are columns; `None` when nothing stands in it.
-fn understood(row: &str, columns: usize) -> Option<Result<StringRecord, Problem>> {
-    let refuse = |detail: String| Some(Err(Problem::field(EdgeCode::InvalidText, "line", detail)));
-    // Empty lines count towards no bound, so they must not cost a reader each.
+/// Parses and validates a row of `columns` fields. Returns `None` for an empty row.
+fn parse_row(row: &str, columns: usize) -> Option<Result<StringRecord, Problem>> {
+    let reject = |detail: String| Some(Err(Problem::field(EdgeCode::InvalidText, "line", detail)));
+    // Empty lines do not count towards the row limit, so they must be cheap to skip.
     if row.trim().is_empty() {
         return None;
     }
-    if !closes_its_quotes(row) {
-        return refuse("a quote is not closed".to_owned());
+    if !has_balanced_quotes(row) {
+        return reject("a quote is not closed".to_owned());
     }
     let mut fields = fields_of(row).filter(|fields| fields.iter().any(|field| !field.is_empty()))?;
     if fields.len() < columns || filled_in(&fields) > columns {
-        return refuse(format!("has {} fields, the header {columns}", fields.len()));
+        return reject(format!("has {} fields, the header {columns}", fields.len()));
     }
     fields.truncate(columns);
-    if let Some(nothing) = fields.iter().find(|field| is_no_value(field)) {
-        return refuse(format!("{nothing} stands for a value that the spreadsheet does not show"));
+    if let Some(placeholder) = fields.iter().find(|field| is_placeholder(field)) {
+        return reject(format!("{placeholder} stands for a value that the spreadsheet does not show"));
     }
     if let Some(rounded) = fields.iter().find(|field| is_rounded(field)) {
-        return refuse(format!(
+        return reject(format!(
             "{rounded} is a number that a spreadsheet has rounded: format the column as text and enter it again"
         ));
     }
     Some(Ok(fields.iter().map(as_entered).collect()))
 }
 
-/// True for what spreadsheets make of a number with more than eleven digits: `1.23457E+17`.
+/// Returns `true` for the scientific notation to which spreadsheets round numbers of more than 11 digits:
+/// `1.23457E+17`.
 fn is_rounded(field: &str) -> bool {
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
     field
@@ -200,13 +202,13 @@ fn is_rounded(field: &str) -> bool {
         .is_some_and(|(digits, power)| is_number(digits) && is_number(power))
 }
 
-/// True for what a spreadsheet shows in place of a value that it does not have, or has no room for.
-fn is_no_value(field: &str) -> bool {
+/// Returns `true` for a spreadsheet's error value, or the `###` of a column that is too narrow.
+fn is_placeholder(field: &str) -> bool {
     const ERRORS: [&str; 8] = ["#N/A", "#REF!", "#VALUE!", "#NAME?", "#DIV/0!", "#NUM!", "#NULL!", "#SPILL!"];
     ERRORS.contains(&field) || field.len() > 2 && field.bytes().all(|byte| byte == b'#')
 }
 
-/// Without the formula by which a spreadsheet is kept from reading a number: `="00123"` is `00123`.
+/// Removes the formula that makes a spreadsheet treat a number as a string: `="00123"` becomes `00123`.
 fn as_entered(field: &str) -> &str {
     field.strip_prefix("=\"").and_then(|rest| rest.strip_suffix('"')).unwrap_or(field)
 }
@@ -215,18 +217,18 @@ fn as_entered(field: &str) -> &str {
 mod tests {
     use super::*;
 
-    /// Numbers of the rows, with their fields, or why there are none.
+    /// Returns each row's line number with its fields or its error.
     fn read(text: &str) -> Vec<(u64, String)> {
         let file = CsvFile::read(text, 100).expect("a header");
-        let told = |row: &Result<StringRecord, Problem>| match row {
+        let summary = |row: &Result<StringRecord, Problem>| match row {
             Ok(fields) => fields.iter().collect::<Vec<_>>().join("|"),
             Err(problem) => problem.detail_text().expect("a detail").to_owned(),
         };
-        file.rows.iter().map(|(number, row)| (*number, told(row))).collect()
+        file.rows.iter().map(|(number, row)| (*number, summary(row))).collect()
     }
 
     #[test]
-    fn lines_end_as_on_any_machine_and_keep_their_numbers() {
+    fn all_line_endings_give_the_same_line_numbers() {
         for end in ["\n", "\r\n", "\r"] {
             let text = ["a,b", "1,2", "", " ", "3,4", ""].join(end);
             assert_eq!(read(&text), [(2, "1|2".to_owned()), (5, "3|4".to_owned())], "{end:?}");
@@ -234,21 +236,21 @@ mod tests {
     }
 
     #[test]
-    fn what_a_spreadsheet_leaves_behind_is_nothing() {
+    fn trailing_empty_cells_and_empty_rows_are_ignored() {
         let file = CsvFile::read("a,b,,\n1,2,,\n,,,\n,,\n3,,\n", 100).expect("a header");
         assert_eq!(file.header.iter().collect::<Vec<_>>(), ["a", "b"]);
         assert_eq!(read("a,b,,\n1,2,,\n,,,\n,,\n3,,\n"), [(2, "1|2".to_owned()), (5, "3|".to_owned())]);
     }
 
     #[test]
-    fn no_more_is_cut_than_may_be_taken() {
+    fn parsing_stops_one_row_after_the_limit() {
         let rows =
             |rows_max| CsvFile::read(&format!("a\n{}", "1\n".repeat(50)), rows_max).expect("a header").rows.len();
         assert_eq!((rows(100), rows(50), rows(49), rows(7)), (50, 50, 50, 8));
     }
 
     #[test]
-    fn a_row_is_spoilt_by_itself_alone() {
+    fn invalid_row_does_not_affect_other_rows() {
         let text = "a,b\n1,\"open\n3,4\n合计\n5,6,7\n8,\"nine \"\"10\"\"\"\n";
         let expected = [
             (2, "a quote is not closed"),
@@ -257,11 +259,11 @@ mod tests {
             (5, "has 3 fields, the header 2"),
             (6, "8|nine \"10\""),
         ];
-        assert_eq!(read(text), expected.map(|(number, told)| (number, told.to_owned())));
+        assert_eq!(read(text), expected.map(|(number, summary)| (number, summary.to_owned())));
     }
 
     #[test]
-    fn every_row_has_a_result_however_its_quotes_stand() {
+    fn stray_quotes_do_not_hide_rows() {
         let rows = read("a,b\n27\" TV,2\n32\" TV,2\n3,4\nx7\" x,1\n1,2,3,4\nx9\" y,1\n");
         let numbers: Vec<_> = rows.iter().map(|(number, _)| *number).collect();
         assert_eq!(numbers, [2, 3, 4, 5, 6, 7], "{rows:?}");
@@ -269,12 +271,12 @@ mod tests {
     }
 
     #[test]
-    fn numbers_that_a_spreadsheet_has_changed_are_read_back_or_refused() {
+    fn spreadsheet_altered_numbers_are_restored_or_rejected() {
         let rows = read("a,b\n=\"00123\",2\n\"=\"\"00123\"\"\",2\n1.23457E+17,2\nE+1,SIZE+2\n");
         assert_eq!([&rows[0].1, &rows[1].1, &rows[3].1], ["00123|2", "00123|2", "E+1|SIZE+2"]);
         assert!(rows[2].1.starts_with("1.23457E+17 is a number that a spreadsheet has rounded"), "{rows:?}");
         let rows = read("a,b\n1.2e+17,2\n#N/A,2\n#####,2\n#1,2\n");
-        assert_eq!(rows.iter().filter(|(_, told)| told.contains("spreadsheet")).count(), 3, "{rows:?}");
+        assert_eq!(rows.iter().filter(|(_, summary)| summary.contains("spreadsheet")).count(), 3, "{rows:?}");
     }
 
     #[test]
@@ -286,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn the_encoding_is_the_one_that_is_said() {
+    fn declared_charset_is_used() {
         let (gb, _, _) = GB18030.encode("标题,双色球");
         for label in ["gb18030", "GB18030", "\"gbk\"", "'gbk'", "gb2312", "cp936", "MS936"] {
             assert_eq!(
@@ -306,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_in_gbk_that_does_not_say_so_is_not_taken_for_other_letters() {
+    fn undeclared_gbk_file_is_rejected() {
         for word in ["双色球", "茅台", "茅台,茅台"] {
             let (gb, _, _) = GB18030.encode(word);
             let problem = decode("text/csv", &gb).expect_err(word);
@@ -315,7 +317,7 @@ mod tests {
         }
         assert_eq!(decode("text/csv; charset=utf-8", "Café".as_bytes()).ok().as_deref(), Some("Café"));
         assert_eq!(decode("text/csv", "Café 咖啡".as_bytes()).ok().as_deref(), Some("Café 咖啡"));
-        // One damaged letter is refused by its line.
+        // A corrupt character fails only its own row.
         let damaged = [&"双色球\n".as_bytes()[1..], "双色球".as_bytes()].concat();
         assert!(decode("text/csv", &damaged).expect("text").starts_with("\u{fffd}"));
         assert!(decode("text/csv; charset=gbk", b"\xff\xff").expect("text").contains('\u{fffd}'));

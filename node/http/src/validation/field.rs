@@ -1,4 +1,4 @@
-//! Validation of request fields: one check for each kind of value. Each names the field it refuses.
+//! Validation of request fields, one function per value type. Each error names the invalid field.
 
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -11,33 +11,33 @@ use serde::{Serialize, Serializer};
 
 use crate::{EdgeCode, Problem};
 
-/// A time's text has no more characters than this.
+/// Maximum length of a time, in characters.
 const TIME_CHARS_MAX: usize = 40;
-/// 9999-12-31T23:59:59.999Z, the last time that can be written.
+/// 9999-12-31T23:59:59.999Z, the latest time that RFC 3339 can express.
 const TIME_MS_MAX: u64 = 253_402_300_799_999;
 
-/// A subscriber number; prefixes `+86`, `86`, `tel:` are normalised away.
+/// Parses a subscriber number, removing the prefixes `+86`, `86` and `tel:`.
 pub fn msisdn(field: &'static str, text: &str) -> Result<Msisdn, Problem> {
     text.parse().map_err(|IdError(what)| Problem::field(EdgeCode::InvalidMsisdn, field, what))
 }
 
-/// An identity.
+/// Parses an id.
 pub fn id<T: FromStr<Err = IdError>>(field: &'static str, text: &str) -> Result<T, Problem> {
     text.parse().map_err(|IdError(what)| Problem::field(EdgeCode::InvalidId, field, what))
 }
 
-/// A province.
+/// Parses a province code.
 pub fn province(field: &'static str, text: &str) -> Result<ProvinceId, Problem> {
     text.parse().map_err(|IdError(what)| Problem::field(EdgeCode::InvalidChoice, field, what))
 }
 
-/// A payment password. What was typed is never repeated.
+/// Parses a payment password. The error never echoes the input.
 pub fn password(field: &'static str, text: &str) -> Result<PaymentPassword, Problem> {
     PaymentPassword::parse(text)
         .ok_or_else(|| Problem::field(EdgeCode::InvalidPassword, field, "a payment password has six digits"))
 }
 
-/// The number of a bank account. What was typed is never repeated.
+/// Validates a bank account number of 8 to 32 digits. The error never echoes the input.
 pub fn bank_account<'a>(field: &'static str, text: &'a str) -> Result<&'a str, Problem> {
     if (8..=32).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit()) {
         Ok(text)
@@ -46,28 +46,28 @@ pub fn bank_account<'a>(field: &'static str, text: &'a str) -> Result<&'a str, P
     }
 }
 
-/// A time of RFC 3339, in whole milliseconds; finer parts are cut off.
+/// Parses an RFC 3339 time, truncated to milliseconds.
 pub fn time(field: &'static str, text: &str) -> Result<LogTime, Problem> {
-    const WHAT: &str = "a time is written as in RFC 3339, such as 2026-01-31T16:00:00+08:00, from 1970 on";
-    let refuse = || Problem::field(EdgeCode::InvalidTime, field, WHAT);
-    // The library also reads looser forms; the interface promises RFC 3339.
+    const DETAIL: &str = "a time is written as in RFC 3339, such as 2026-01-31T16:00:00+08:00, from 1970 on";
+    let reject = || Problem::field(EdgeCode::InvalidTime, field, DETAIL);
+    // `jiff` also accepts looser formats, but the API specifies RFC 3339.
     let shape = text.len() <= TIME_CHARS_MAX
         && text.is_ascii()
         && text.as_bytes().get(10).is_some_and(|byte| matches!(byte, b'T' | b't'))
         && !text.contains('[');
-    let at = shape.then(|| text.parse::<jiff::Timestamp>().ok()).flatten().ok_or_else(refuse)?;
-    u64::try_from(at.as_millisecond()).ok().filter(|ms| *ms <= TIME_MS_MAX).map(LogTime).ok_or_else(refuse)
+    let at = shape.then(|| text.parse::<jiff::Timestamp>().ok()).flatten().ok_or_else(reject)?;
+    u64::try_from(at.as_millisecond()).ok().filter(|ms| *ms <= TIME_MS_MAX).map(LogTime).ok_or_else(reject)
 }
 
-/// One of a few words.
-pub fn choice<T: Copy>(field: &'static str, text: &str, words: &[(&'static str, T)]) -> Result<T, Problem> {
-    words.iter().find(|(word, _)| *word == text).map(|(_, value)| *value).ok_or_else(|| {
-        let words: Vec<&str> = words.iter().map(|(word, _)| *word).collect();
-        Problem::field(EdgeCode::InvalidChoice, field, format!("one of: {}", words.join(", ")))
+/// Returns the value that `choices` has for `text`.
+pub fn choice<T: Copy>(field: &'static str, text: &str, choices: &[(&'static str, T)]) -> Result<T, Problem> {
+    choices.iter().find(|(name, _)| *name == text).map(|(_, value)| *value).ok_or_else(|| {
+        let choices: Vec<&str> = choices.iter().map(|(name, _)| *name).collect();
+        Problem::field(EdgeCode::InvalidChoice, field, format!("one of: {}", choices.join(", ")))
     })
 }
 
-/// An account kind.
+/// Parses an account kind.
 pub fn account_kind(field: &'static str, text: &str) -> Result<AccountKind, Problem> {
     const KINDS: [(&str, AccountKind); 3] = [
         (AccountKind::StoredValue.name(), AccountKind::StoredValue),
@@ -77,27 +77,27 @@ pub fn account_kind(field: &'static str, text: &str) -> Result<AccountKind, Prob
     choice(field, text, &KINDS)
 }
 
-/// Largest whole number of the interface: its integers are signed ones of 64 bits, as in most callers' languages.
+/// Largest integer in the API. Most client languages have signed 64-bit integers.
 pub const NUMBER_MAX: u64 = i64::MAX as u64;
 
-/// Pieces in one order at most.
+/// Maximum quantity of one order.
 pub const QUANTITY_MAX: u32 = 1_000;
 
-/// A whole number between two bounds.
+/// Checks that `value` is within `range`.
 pub fn within<T: PartialOrd + fmt::Display>(
     field: &'static str,
     value: T,
-    bounds: RangeInclusive<T>,
+    range: RangeInclusive<T>,
 ) -> Result<T, Problem> {
-    if bounds.contains(&value) {
+    if range.contains(&value) {
         Ok(value)
     } else {
-        let detail = format!("from {} to {}", bounds.start(), bounds.end());
+        let detail = format!("from {} to {}", range.start(), range.end());
         Err(Problem::field(EdgeCode::OutOfRange, field, detail))
     }
 }
 
-/// Something with a text form, as it is written on the wire.
+/// Serializes a value as its [`Display`](fmt::Display) string.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Shown<T>(pub T);
 
@@ -112,24 +112,24 @@ mod tests {
     use super::*;
     use mpss_domain::{AccountId, OrderId};
 
-    fn refused<T: std::fmt::Debug>(result: Result<T, Problem>) -> (&'static str, String) {
+    fn rejection<T: std::fmt::Debug>(result: Result<T, Problem>) -> (&'static str, String) {
         let problem = result.expect_err("refused");
         (problem.code(), problem.field_name().expect("a field").to_owned())
     }
 
     #[test]
-    fn each_kind_of_value_has_its_code() {
-        assert_eq!(refused(msisdn("msisdn", "1891234567")), ("invalid_msisdn", "msisdn".into()));
-        assert_eq!(refused(msisdn("payee_msisdn", "028-1234567")), ("invalid_msisdn", "payee_msisdn".into()));
-        assert_eq!(refused(id::<AccountId>("id", "O20260101120000000-44-00001")), ("invalid_id", "id".into()));
-        assert_eq!(refused(id::<OrderId>("id", "../../etc/passwd")), ("invalid_id", "id".into()));
-        assert_eq!(refused(province("location", "99")), ("invalid_choice", "location".into()));
-        assert_eq!(refused(account_kind("kind", "Virtual")), ("invalid_choice", "kind".into()));
-        assert_eq!(refused(within("quantity", 0, 1..=100)), ("out_of_range", "quantity".into()));
+    fn each_value_type_has_its_error_code() {
+        assert_eq!(rejection(msisdn("msisdn", "1891234567")), ("invalid_msisdn", "msisdn".into()));
+        assert_eq!(rejection(msisdn("payee_msisdn", "028-1234567")), ("invalid_msisdn", "payee_msisdn".into()));
+        assert_eq!(rejection(id::<AccountId>("id", "O20260101120000000-44-00001")), ("invalid_id", "id".into()));
+        assert_eq!(rejection(id::<OrderId>("id", "../../etc/passwd")), ("invalid_id", "id".into()));
+        assert_eq!(rejection(province("location", "99")), ("invalid_choice", "location".into()));
+        assert_eq!(rejection(account_kind("kind", "Virtual")), ("invalid_choice", "kind".into()));
+        assert_eq!(rejection(within("quantity", 0, 1..=100)), ("out_of_range", "quantity".into()));
     }
 
     #[test]
-    fn passwords_are_six_digits_and_stay_hidden() {
+    fn invalid_password_is_rejected_and_not_echoed() {
         for text in ["", "12345", "1234567", "12345a", "１２３４５６", "12 456", "-12345"] {
             let problem = password("payment_password", text).expect_err(text);
             assert_eq!(problem.code(), "invalid_password");
@@ -162,7 +162,7 @@ mod tests {
             "tomorrow",
             "２０２６-11-23T12:34:56Z",
         ] {
-            assert_eq!(refused(time("until", text)), ("invalid_time", "until".into()), "{text}");
+            assert_eq!(rejection(time("until", text)), ("invalid_time", "until".into()), "{text}");
         }
     }
 }

@@ -1,5 +1,4 @@
-//! Strict JSON: unknown fields, doubled fields and trailing text are refused, and whatever is wrong
-//! is told with the field's name.
+//! Strict JSON parsing: unknown fields, duplicate fields and trailing data are rejected, and errors name the field.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -9,18 +8,17 @@ use serde::{Serialize, Serializer};
 
 use crate::{EdgeCode, Problem};
 
-/// Reads one JSON object. The good case is one pass without bookkeeping; only when that fails is the
-/// body read once more to find out which field is to blame.
+/// Parses one JSON object. Valid input takes one pass; after a failure a second pass finds the invalid field.
 pub fn parse<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<T, Problem> {
-    // Some editors and spreadsheets write one in front.
+    // Some editors and spreadsheets write a byte order mark.
     let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
-    // Without this an array would do as well, its values taken for the fields in order.
+    // serde would also accept an array, and assign its values to the fields in order.
     if body.iter().find(|byte| !byte.is_ascii_whitespace()) != Some(&b'{') {
         return Err(not_an_object(body));
     }
     match serde_json::from_slice(body) {
         Ok(value) => Ok(value),
-        Err(_) => Err(blame::<T>(body)),
+        Err(_) => Err(diagnose::<T>(body)),
     }
 }
 
@@ -36,22 +34,21 @@ fn not_an_object(body: &[u8]) -> Problem {
 }
 
 #[cold]
-fn blame<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Problem {
+fn diagnose<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Problem {
     let mut deserializer = serde_json::Deserializer::from_slice(body);
     let Err(error) = serde_path_to_error::deserialize::<_, T>(&mut deserializer) else {
         return Problem::detailed(EdgeCode::MalformedJson, "something follows the JSON object");
     };
-    blamed(error.path().to_string(), &error.into_inner())
+    to_problem(error.path().to_string(), &error.into_inner())
 }
 
 /// Maps a JSON error to a problem that names the field.
-fn blamed(path: String, error: &serde_json::Error) -> Problem {
+fn to_problem(path: String, error: &serde_json::Error) -> Problem {
     if !error.is_data() {
-        let place = format!("not JSON at line {}, column {}", error.line(), error.column());
-        return Problem::detailed(EdgeCode::MalformedJson, place);
+        let position = format!("not JSON at line {}, column {}", error.line(), error.column());
+        return Problem::detailed(EdgeCode::MalformedJson, position);
     }
-    // serde's own words for the four things that can be wrong with an object; nothing of the value is
-    // repeated, it may be a password.
+    // Classify the error by serde's message. Never echo the value, which may be a password.
     let message = error.to_string();
     let within = |name: &str| match path.as_str() {
         "." => name.to_owned(),
@@ -66,7 +63,7 @@ fn blamed(path: String, error: &serde_json::Error) -> Problem {
     }
     if let Some(rest) = message.strip_prefix("unknown field `") {
         let (name, known) = rest.rsplit_once("`, expected ").unwrap_or((rest, ""));
-        // The names of the known fields follow the unknown one, so what the caller made up is cut off.
+        // The caller's field name may itself contain the separator; keep only the part before it.
         let (name, known) = match name.split_once("`, expected ") {
             Some((name, more)) => (name.to_owned(), format!("{more}`, {known}")),
             None => (name.to_owned(), known.to_owned()),
@@ -94,11 +91,12 @@ fn between<'a>(text: &'a str, before: &str, after: &str) -> Option<&'a str> {
 pub struct Str<'a>(Cow<'a, str>);
 
 impl Str<'_> {
+    /// Returns the string.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// Something of ours in its text form, for types that are both read and written.
+    /// Creates a string from `value`, for types that are both deserialized and serialized.
     pub fn shown(value: &impl fmt::Display) -> Str<'static> {
         Str(Cow::Owned(value.to_string()))
     }
@@ -135,11 +133,12 @@ impl Serialize for Str<'_> {
     }
 }
 
-/// A secret in a request: read, never written, never shown.
+/// A secret in a request. `Serialize` and `Debug` never output it.
 #[derive(Clone)]
 pub struct Secret<'a>(Str<'a>);
 
 impl Secret<'_> {
+    /// Returns the secret in plaintext.
     pub fn reveal(&self) -> &str {
         self.0.as_str()
     }
@@ -151,7 +150,7 @@ impl<'de: 'a, 'a> Deserialize<'de> for Secret<'a> {
     }
 }
 
-/// Written as nothing: what a request's digest is made of must not tell a password.
+/// Serializes as `null`, so that a request's digest reveals nothing about a password.
 impl Serialize for Secret<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_unit()
@@ -178,21 +177,21 @@ mod tests {
     #[derive(serde::Deserialize)]
     #[serde(deny_unknown_fields)]
     #[expect(dead_code, reason = "only read")]
-    struct Ask<'a> {
+    struct Sample<'a> {
         #[serde(borrow)]
         name: Str<'a>,
         count: u32,
         inner: Option<Inner>,
     }
 
-    fn refusal(body: &[u8]) -> (&'static str, Option<String>) {
-        let problem = parse::<Ask<'_>>(body).err().expect("refused");
+    fn rejection(body: &[u8]) -> (&'static str, Option<String>) {
+        let problem = parse::<Sample<'_>>(body).err().expect("refused");
         assert_eq!(problem.status(), 400);
         (problem.code(), problem.field_name().map(str::to_owned))
     }
 
     #[test]
-    fn the_field_to_blame_is_named() {
+    fn error_names_the_invalid_field() {
         let deep = format!("{{\"name\":{}1{},\"count\":1}}", "[".repeat(10_000), "]".repeat(10_000));
         let deeper = format!("{}{}", "[".repeat(100_000), "]".repeat(100_000));
         for (body, code, field) in [
@@ -228,22 +227,22 @@ mod tests {
             ("{\"name\":\"a\",\"count\":1,\"inner\":{\"deep\":1,\"deep\":1}}", "duplicate_field", Some("inner.deep")),
         ] {
             let shown: String = body.chars().take(80).collect();
-            assert_eq!(refusal(body.as_bytes()), (code, field.map(str::to_owned)), "{shown}");
+            assert_eq!(rejection(body.as_bytes()), (code, field.map(str::to_owned)), "{shown}");
         }
-        assert_eq!(refusal(b"{\"name\":\"\xff\",\"count\":1}").0, "malformed_json");
+        assert_eq!(rejection(b"{\"name\":\"\xff\",\"count\":1}").0, "malformed_json");
     }
 
     #[test]
-    fn made_up_field_names_do_no_harm() {
+    fn unknown_field_name_is_sanitized() {
         let body = "{\"name\":\"a\",\"count\":1,\"x`, expected <b>\\u202e`\":1}";
-        let (code, field) = refusal(body.as_bytes());
+        let (code, field) = rejection(body.as_bytes());
         assert_eq!(code, "unknown_field");
         assert!(field.expect("a field").is_ascii());
     }
 
     #[test]
-    fn values_are_never_repeated() {
-        let problem = parse::<Ask<'_>>(b"{\"name\":908172,\"count\":1}").err().expect("refused");
+    fn error_does_not_echo_the_value() {
+        let problem = parse::<Sample<'_>>(b"{\"name\":908172,\"count\":1}").err().expect("refused");
         assert!(!format!("{problem:?}").contains("908172"));
     }
 

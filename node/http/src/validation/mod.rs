@@ -1,14 +1,13 @@
-//! Request parsing and validation, and the problem document when that fails.
+//! Request parsing and validation.
 //!
 //! ```text
-//!  bytes ─▶ json (strict, names the field) ─▶ field (one check a kind of value) ─▶ typed request
+//!  bytes ─▶ json (strict, names the field) ─▶ field (one check per value type) ─▶ typed request
 //!                        │                                   │
-//!                        └───────────▶ Problem ◀─────────────┘   code, number, field, nothing moved
+//!                        └───────────▶ Problem ◀─────────────┘   code, number, field; not applied
 //! ```
 //!
-//! Nothing here decides about money: what is well formed goes on, what is not is answered at once
-//! with a stable code. The edge's own codes have the numbers 100 to 999 ([`crate::error_code`]); everything
-//! from 1000 on is a refusal of the domain.
+//! Validation applies no business rules. Its errors have numbers from 100 to 999 ([`crate::error_code`]); business
+//! refusals start at 1000.
 
 pub mod amount;
 pub mod csv_file;

@@ -1,4 +1,4 @@
-//! The idempotency key: the caller's request id, which makes a request the same request.
+//! Idempotency keys: the caller's request id, which identifies retries of a request.
 
 use axum::http::{HeaderMap, HeaderName};
 use mpss_domain::base::ids::IssuedId;
@@ -8,16 +8,16 @@ use sha2::{Digest, Sha256};
 
 use crate::{EdgeCode, Problem};
 
-/// The header that carries the caller's request id.
+/// Request header with the idempotency key.
 pub const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
-/// The same for problems, as HTTP/2 and logs spell headers.
+/// The header's name as a problem's `field`.
 const HEADER_NAME: &str = "idempotency-key";
-/// Characters of a request id at most.
+/// Maximum length of a key, in characters.
 const KEY_CHARS_MAX: usize = 64;
-/// Description of a valid request id.
-const WHAT: &str = "1 to 64 visible ASCII characters, once";
+/// Error detail for an invalid key.
+const DETAIL: &str = "1 to 64 visible ASCII characters, once";
 
-/// The caller's request id, checked.
+/// A validated idempotency key, as a 128-bit digest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RequestKey(u128);
 
@@ -26,50 +26,49 @@ impl RequestKey {
     pub fn read(headers: &HeaderMap) -> Result<Self, Problem> {
         let mut given = headers.get_all(IDEMPOTENCY_KEY).iter();
         let Some(value) = given.next() else {
-            let what = "every change carries the caller's request id in this header";
-            return Err(Problem::field(EdgeCode::MissingIdempotencyKey, HEADER_NAME, what));
+            let detail = "every change carries the caller's request id in this header";
+            return Err(Problem::field(EdgeCode::MissingIdempotencyKey, HEADER_NAME, detail));
         };
         if given.next().is_some() {
-            return Err(Problem::field(EdgeCode::InvalidIdempotencyKey, HEADER_NAME, WHAT));
+            return Err(Problem::field(EdgeCode::InvalidIdempotencyKey, HEADER_NAME, DETAIL));
         }
         Self::parse(value.as_bytes())
     }
 
-    /// A request id, wherever it stands.
+    /// Parses a key of 1 to 64 visible ASCII characters.
     pub fn parse(bytes: &[u8]) -> Result<Self, Problem> {
         if bytes.is_empty() || bytes.len() > KEY_CHARS_MAX || !bytes.iter().all(u8::is_ascii_graphic) {
-            return Err(Problem::field(EdgeCode::InvalidIdempotencyKey, HEADER_NAME, WHAT));
+            return Err(Problem::field(EdgeCode::InvalidIdempotencyKey, HEADER_NAME, DETAIL));
         }
         let digest = Sha256::new().chain_update(b"mpss-request").chain_update(bytes).finalize();
         Ok(Self(u128::from_be_bytes(digest[..16].try_into().expect("SHA-256 has 32 bytes"))))
     }
 
-    /// The same id as an SP's own, which no other SP's and nobody else's is.
+    /// Returns the key in the namespace of `sp`, so that it cannot collide with another caller's key.
     pub fn of_sp(self, sp: SpId) -> Self {
         let digest = Sha256::new().chain_update(b"mpss-sp-request").chain_update(sp.bits().to_be_bytes());
         let digest = digest.chain_update(self.0.to_be_bytes()).finalize();
         Self(u128::from_be_bytes(digest[..16].try_into().expect("SHA-256 has 32 bytes")))
     }
 
-    /// As it is remembered.
+    /// Returns the value that the state stores.
     pub const fn number(self) -> u128 {
         self.0
     }
 
-    /// The request id of one line of a file that was sent under this one.
+    /// Derives the key of one line of a file that was uploaded under this key.
     pub fn of_line(self, line: u64) -> Self {
         let digest = Sha256::new().chain_update(b"mpss-request-line").chain_update(self.0.to_be_bytes());
         let digest = digest.chain_update(line.to_be_bytes()).finalize();
         Self(u128::from_be_bytes(digest[..16].try_into().expect("SHA-256 has 32 bytes")))
     }
 
-    /// The request: this id and what it was sent with. `body` is the request as it was understood, in
-    /// the order of its type and **without** passwords (they are never serialised), so that white
-    /// space and the order of fields do not matter and no digest of a six-digit secret is kept.
+    /// Combines the key with a digest of the request. `body` is the parsed request, so white space and field order do
+    /// not matter. Passwords are never serialized, so no digest of a six-digit secret is stored.
     pub fn with_content(self, method: &str, target: &str, body: &impl Serialize) -> Request {
-        // Gathered first: JSON is written in dozens of pieces.
+        // Buffered, because JSON is written in many small pieces.
         let mut content = Vec::with_capacity(256);
-        // Lengths in front: nothing of one part can be taken for a piece of the next.
+        // Length prefixes keep the parts unambiguous.
         for part in [method, target] {
             content.extend_from_slice(&(part.len() as u64).to_be_bytes());
             content.extend_from_slice(part.as_bytes());
@@ -109,15 +108,15 @@ mod tests {
     }
 
     #[test]
-    fn the_digests_are_the_ones_that_are_in_the_log() {
-        // Golden: a change here would make every repetition after an upgrade a new request.
+    fn digests_are_stable() {
+        // Golden values: if they changed, a retry after an upgrade would count as a new request.
         let key = RequestKey::read(&headers(&[b"key-1"])).expect("valid");
         assert_eq!(key.0, 0xb6c83304dfb35549a75112c3bd6f2897);
         assert_eq!(key.with_content("POST", "/v1/orders", &serde_json::json!({"a": 1})).content, 0xf7b53fabc1b477e3);
     }
 
     #[test]
-    fn another_path_is_another_request() {
+    fn digest_depends_on_method_path_and_body() {
         let key = RequestKey::read(&headers(&[b"key-1"])).expect("valid");
         let one = key.with_content("POST", "/v1/orders", &1);
         assert_ne!(one, key.with_content("PUT", "/v1/orders", &1));

@@ -1,75 +1,74 @@
-//! Texts that people will read: names, titles, reasons. They end up on screens, in SMS and in
-//! statements, so nothing in them may hide, reorder or pile up what is shown.
+//! Validation of human-readable strings such as names, titles and reasons. They appear on screens, in SMS and in
+//! statements, so characters that hide, reorder or overprint text are rejected.
 
 use crate::{EdgeCode, Problem};
 
-/// Combining marks on one character at most; real writing needs two or three.
+/// Maximum number of combining marks on one character. Real scripts need two or three.
 const COMBINING_MARKS_MAX: usize = 4;
 
-/// A text of 1 to `chars_max` characters, not bytes.
+/// Validates a string of 1 to `chars_max` characters (not bytes).
 pub fn text(field: &'static str, value: &str, chars_max: usize) -> Result<String, Problem> {
-    let refuse = |detail: String| Err(Problem::field(EdgeCode::InvalidText, field, detail));
-    // A character has at most four bytes, so this bounds the work below as well.
+    let reject = |detail: String| Err(Problem::field(EdgeCode::InvalidText, field, detail));
+    // A character has at most four bytes, so the first test also limits the work below.
     if value.len() > chars_max * 4 || value.chars().count() > chars_max {
-        return refuse(format!("at most {chars_max} characters"));
+        return reject(format!("at most {chars_max} characters"));
     }
     if value.trim().is_empty() {
-        return refuse("must not be empty".to_owned());
+        return reject("must not be empty".to_owned());
     }
     if value.trim() != value {
-        return refuse("must not begin or end with white space".to_owned());
+        return reject("must not begin or end with white space".to_owned());
     }
     let mut marks = 0;
     for char in value.chars() {
-        if let Some(what) = out_of_place(char) {
-            return refuse(format!("holds U+{:04X}, {what}", u32::from(char)));
+        if let Some(what) = forbidden_reason(char) {
+            return reject(format!("holds U+{:04X}, {what}", u32::from(char)));
         }
         marks = if is_combining(char) { marks + 1 } else { 0 };
         if marks > COMBINING_MARKS_MAX {
-            return refuse(format!("holds more than {COMBINING_MARKS_MAX} combining marks in a row"));
+            return reject(format!("holds more than {COMBINING_MARKS_MAX} combining marks in a row"));
         }
     }
     if value.chars().next().is_some_and(is_combining) {
-        return refuse("begins with a combining mark".to_owned());
+        return reject("begins with a combining mark".to_owned());
     }
     Ok(value.to_owned())
 }
 
-/// A short code that people or machines of ours give out, such as an agent's: ASCII letters, digits
-/// and `-_.:@`, or any text that may be read.
+/// Validates a short code, such as an agent's, as a string of at most [`CODE_CHARS_MAX`] characters.
 pub fn code(field: &'static str, value: &str) -> Result<String, Problem> {
     text(field, value, CODE_CHARS_MAX)
 }
 
-/// Characters of a short code at most.
+/// Maximum length of a short code, in characters.
 pub const CODE_CHARS_MAX: usize = 64;
-/// Characters of an SP's name at most.
+/// Maximum length of an SP's name, in characters.
 pub const NAME_CHARS_MAX: usize = 64;
-/// Characters of a product's title at most.
+/// Maximum length of a product title, in characters.
 pub const TITLE_CHARS_MAX: usize = 100;
-/// Characters of a reason at most.
+/// Maximum length of a reason, in characters.
 pub const REASON_CHARS_MAX: usize = 200;
-/// Bytes of a URL at most.
+/// Maximum length of a URL, in bytes.
 const URL_BYTES_MAX: usize = 1_024;
 
-/// The URL of a server that notices are sent to.
+/// Validates an HTTP or HTTPS URL that has a host and no user name, such as a webhook target.
 pub fn url(field: &'static str, value: &str) -> Result<String, Problem> {
-    let refuse = |detail: &'static str| Err(Problem::field(EdgeCode::InvalidUrl, field, detail));
+    let reject = |detail: &'static str| Err(Problem::field(EdgeCode::InvalidUrl, field, detail));
     if value.len() > URL_BYTES_MAX || !value.bytes().all(|byte| byte.is_ascii_graphic()) {
-        return refuse("a URL has at most 1024 visible ASCII characters");
+        return reject("a URL has at most 1024 visible ASCII characters");
     }
-    let Ok(uri) = value.parse::<axum::http::Uri>() else { return refuse("not a URL") };
+    let Ok(uri) = value.parse::<axum::http::Uri>() else { return reject("not a URL") };
     if !matches!(uri.scheme_str(), Some("http" | "https")) {
-        return refuse("must start with http:// or https://");
+        return reject("must start with http:// or https://");
     }
-    let Some(authority) = uri.authority() else { return refuse("must name a host") };
+    let Some(authority) = uri.authority() else { return reject("must name a host") };
     if authority.host().is_empty() || authority.as_str().contains('@') || authority.as_str().ends_with(':') {
-        return refuse("must name a host, and no user");
+        return reject("must name a host, and no user");
     }
     Ok(value.to_owned())
 }
 
-fn out_of_place(char: char) -> Option<&'static str> {
+fn forbidden_reason(char: char) -> Option<&'static str> {
     Some(match char {
         _ if char.is_control() => "a control character",
         '\u{200E}' | '\u{200F}' | '\u{061C}' | '\u{202A}'..='\u{202E}' | '\u{2066}'..='\u{2069}' => {
@@ -102,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_of_this_country_and_others_pass() {
+    fn chinese_and_international_names_are_accepted() {
         for value in ["双色球", "Bus ticket (一日)", "Cà phê sữa đá", "Ⅷ №5 ½", "👨‍👩‍👧 票", "a", &"票".repeat(100)]
         {
             assert_eq!(text("title", value, 100).ok().as_deref(), Some(value), "{value}");
@@ -117,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn what_hides_reorders_or_piles_up_is_refused() {
+    fn invisible_bidi_and_stacked_characters_are_rejected() {
         for value in [
             "",
             " ",
@@ -152,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn urls_name_a_host_over_http() {
+    fn url_requires_http_scheme_and_host() {
         for value in ["http://127.0.0.1:8080/notices", "https://sp.example/a?b=c", "http://[::1]:1/"] {
             assert_eq!(url("notice_url", value).ok().as_deref(), Some(value));
         }
