@@ -11,6 +11,7 @@ fn a_calm_country_loses_nothing_and_forgets_nothing() {
     assert!(count(&report, "local") > 50 && count(&report, "roaming") > 5, "{report}");
     assert_eq!(count(&report, "outcomes nobody was told"), 0, "{report}");
     assert_eq!(count(&report, "texts that came again"), 0, "{report}");
+    assert_eq!(count(&report, "SMS duplicated over SMPP"), 0, "{report}");
     // A command that the reference does not know would end its reading without a word.
     assert_eq!(count(&report, "provinces replayed to the end"), 4, "{report}");
 }

@@ -24,6 +24,9 @@ mod settings;
 
 pub(crate) use disks::{Disks, LOG, SNAPSHOTS};
 
+/// Code of the province that sends SMS through the HTTP gateway, so that a run covers both transports. All others use SMPP.
+const HTTP_SMS_PROVINCE: u8 = 11;
+
 /// Size of the simulated country.
 #[derive(Debug, Clone)]
 pub struct CountryPlan {
@@ -412,7 +415,7 @@ impl Country {
                 peers: Arc::new(HttpPeers::over(link.clone(), clock, urls)),
                 nodes: link,
                 sms: Some(self.smsc().clone()),
-                centre: None,
+                centre: (machine.province.code() != HTTP_SMS_PROVINCE).then(|| self.smsc().smpp(machine.province)),
                 sps: self.sps().gateway(name),
                 rails: self.rails().ways(machine.province, &spawner),
                 observer: Some(self.oracles().observer(name, machine.province)),

@@ -34,6 +34,8 @@ pub(super) fn of(country: &Country, name: &str, machine: &Machine) -> Settings {
     line("replication.election_max_ms = 800".to_owned());
     line(format!("replication.state_version_max = {}", machine.program));
     line(format!("history.hot_ms = {}", country.plan().hot_ms));
+    // A quarter of the default, so that an unanswered SMS is resolved within a run.
+    line("smpp.receipt_wait_ms = 15000".to_owned());
     line("auth.mode = \"development\"".to_owned());
     UNLIMITED_CALLERS.into_iter().for_each(|limit| line(limit.to_owned()));
     line(format!("password.peppers.1 = \"{}\"", "5a".repeat(32)));

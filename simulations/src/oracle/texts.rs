@@ -1,10 +1,11 @@
 //! Every account change is told by SMS, once, to whom it concerns: in the entry that made the change,
 //! and in the end at the SMS centre.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use mpss_domain::sms::SmsStatus;
 use mpss_domain::state::journal::{JournalBody, PostingReason};
-use mpss_domain::{Effect, EffectId, Msisdn, ProvinceId, SmsText};
+use mpss_domain::{Effect, EffectId, Msisdn, ProvinceId, SmsText, Verb};
 
 use super::{AtRest, Property, Seen};
 
@@ -17,6 +18,8 @@ pub(super) struct Texts {
     promised: BTreeMap<String, (Msisdn, String)>,
     /// Number of deliveries over SMPP, by recipient and text.
     delivered: BTreeMap<(Msisdn, String), u32>,
+    /// Ids of the SMS that need not arrive: expired codes, and submissions still unanswered after `smpp.give_up_ms`.
+    abandoned: BTreeSet<String>,
 }
 
 impl Property for Texts {
@@ -33,6 +36,12 @@ impl Property for Texts {
             *self.delivered.entry((*to, (*text).to_owned())).or_default() += 1;
         }
         let Seen::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
+        for command in &entry.batch.commands {
+            let Verb::RecordTexts(record) = &command.verb else { continue };
+            let texts = record.news.iter().filter_map(|news| entry.state.text(news.text));
+            let abandoned = texts.filter(|text| matches!(text.fate, SmsStatus::Superseded | SmsStatus::Unknown));
+            self.abandoned.extend(abandoned.map(|text| format!("{province}-{}", text.id.0)));
+        }
         let mut owed: BTreeMap<Msisdn, i64> = BTreeMap::new();
         for record in entry.journal {
             let account = match &record.body {
@@ -87,9 +96,14 @@ impl Property for Texts {
         for (id, sms) in self.promised.iter().filter(|(id, _)| !rest.country.smsc().model.has(id)) {
             match unmatched.get_mut(sms) {
                 Some(deliveries) if *deliveries > 0 => *deliveries -= 1,
+                _ if self.abandoned.contains(id) => {}
                 _ => missing.push(format!("SMS {id} never reached {}", sms.0)),
             }
         }
+        let tally = rest.country.tally();
+        tally.add("SMS delivered over SMPP", u64::from(self.delivered.values().sum::<u32>()));
+        tally.add("SMS duplicated over SMPP", u64::from(unmatched.values().sum::<u32>()));
+        tally.add("SMS abandoned", self.abandoned.len() as u64);
         missing
     }
 }

@@ -365,6 +365,10 @@ impl Reference {
             }
 
             Verb::AcknowledgeEffects(command::AcknowledgeEffects { effects }) => Ok(self.acknowledge(effects)),
+            // The model follows an SMS only until its first submission. The SMS property checks that it arrives.
+            Verb::RecordTexts(record) => {
+                Ok(self.acknowledge(&Vec::from_iter(record.news.iter().map(|news| news.text))))
+            }
             Verb::Tick => Ok(self.tick()),
             // Digests are about replicas, not about what a province does.
             Verb::CompareDigest(_) => Ok(Outcome::Done),

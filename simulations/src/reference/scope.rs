@@ -55,6 +55,7 @@ impl Reference {
             | Verb::CreditTransfer(_)
             | Verb::RecordTransferCredit(_)
             | Verb::AcknowledgeEffects(_)
+            | Verb::RecordTexts(_)
             | Verb::Tick
             | Verb::CompareDigest(_)
             | Verb::InstallNumberPlan(_)
@@ -106,7 +107,6 @@ impl Reference {
             | Verb::Confirm(_)
             | Verb::ChargeReservation(_)
             | Verb::EndSpKey(_)
-            | Verb::RecordTexts(_)
             | Verb::RecordInboundSms(_)
             | Verb::ReplyBySms(_)
             | Verb::AskAdmission(_)

@@ -17,11 +17,17 @@ fn sweep(scenario: &str, last: u64, model_percent_min: u64) {
 
 /// Asserts that the sweep exercised what a production configuration turns on.
 fn assert_production_features_ran(report: &str) {
-    for counter in
-        ["requests signed by SPs", "audit records", "blocks evicted", "rows recalled", "audit checkpoints cosigned"]
-    {
+    for counter in [
+        "requests signed by SPs",
+        "audit records",
+        "blocks evicted",
+        "rows recalled",
+        "SMS delivered over SMPP",
+        "audit checkpoints cosigned",
+    ] {
         assert!(count(report, counter) > 0, "{counter}: {report}");
     }
+    assert_eq!(count(report, "SMS duplicated over SMPP"), 0, "{report}");
 }
 
 /// Asserts that the reference model compared some log entries, and at least this share of them. The share is 0 for scenarios
