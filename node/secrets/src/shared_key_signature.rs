@@ -24,12 +24,9 @@ pub fn verify(key: &[u8], header: &str, now: u64, method: &str, target: &str, bo
         return Err("the time is not ours: more than five minutes apart");
     }
     let expected = signature_of(key, at, method, target, body);
-    let given: Option<Vec<u8>> = (0..signature.len() / 2)
-        .map(|index| u8::from_str_radix(signature.get(index * 2..index * 2 + 2)?, 16).ok())
-        .collect();
     // `verify_slice` compares in constant time.
-    match given {
-        Some(given) if expected.verify_slice(&given).is_ok() => Ok(()),
+    match hex::decode(signature) {
+        Ok(given) if expected.verify_slice(&given).is_ok() => Ok(()),
         _ => Err("the signature is wrong"),
     }
 }
@@ -46,4 +43,21 @@ fn signature_of(key: &[u8], at: u64, method: &str, target: &str, body: &[u8]) ->
     mac.update(format!("{at}\n{method}\n{target}\n").as_bytes());
     mac.update(body);
     mac
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn signature_with_extra_or_missing_characters_is_rejected() {
+        let header = signed(b"key", 7, "POST", "/path", b"body");
+        let check = |header: &str| verify(b"key", header, 7, "POST", "/path", b"body");
+        assert_eq!(check(&header), Ok(()));
+        for wrong in
+            [format!("{header}0"), format!("{header}x"), format!("{header}00"), header[..header.len() - 1].into()]
+        {
+            assert_eq!(check(&wrong), Err("the signature is wrong"), "{wrong}");
+        }
+    }
 }
