@@ -232,6 +232,24 @@ fn is_signed_off(incoming: &Came) -> bool {
         || message.response_code().ok().flatten().is_some_and(|code| code == ResponseCode::SIGN_ON_NEEDED)
 }
 
+/// Returns the response to a request from the bank, or `None` if `message` is itself a response. Only network
+/// management, such as an echo test or a day cut, is approved: this system executes no transaction for the bank.
+fn response_to(message: &Message) -> Option<Message> {
+    let mut response = message.answer()?;
+    if matches!(message.kind(), MessageType::NetworkRequest | MessageType::NetworkAdvice) {
+        if let Ok(Some(code)) = message.network_code() {
+            tracing::info!(?code, "the bank tells of the network");
+            metrics::counter!("mpss_bank_network_total", "code" => code.digits()).increment(1);
+        }
+        response.set_response_code(ResponseCode::APPROVED);
+    } else {
+        tracing::error!(kind = %message.kind(), "declined a transaction that the bank initiated");
+        metrics::counter!("mpss_bank_unusable_total").increment(1);
+        response.set_response_code(ResponseCode::NOT_SUPPORTED);
+    }
+    Some(response)
+}
+
 impl Connector {
     async fn run(self) {
         let mut failures = 0_u32;
@@ -345,14 +363,8 @@ impl Connector {
             }
             Came::Message(message) => message,
         };
-        if let Some(mut answer) = message.answer() {
-            // A request from the bank, such as an echo test or a day cut.
-            if let Ok(Some(code)) = message.network_code() {
-                tracing::info!(?code, "the bank tells of the network");
-                metrics::counter!("mpss_bank_network_total", "code" => code.digits()).increment(1);
-            }
-            answer.set_response_code(ResponseCode::APPROVED);
-            return Some(answer);
+        if let Some(response) = response_to(&message) {
+            return Some(response);
         }
         if matches!(message.kind(), MessageType::NetworkAdviceAnswer | MessageType::NetworkAnswer) {
             return None;
@@ -402,6 +414,19 @@ mod tests {
         message.set_transmission_time(MonthDayTime { date, time });
         message.set_stan(Stan::new(1).expect("in range"));
         message
+    }
+
+    #[test]
+    fn only_network_management_from_the_bank_is_approved() {
+        for kind in MessageType::ALL {
+            // A network code in a financial message must not get it approved.
+            let mut message = Message::new(kind);
+            message.set_network_code(NetworkCode::LineTest);
+            let is_network = kind.digits().starts_with("08");
+            let expected = if is_network { ResponseCode::APPROVED } else { ResponseCode::NOT_SUPPORTED };
+            let code = response_to(&message).and_then(|response| response.response_code().ok()?);
+            assert_eq!(code, kind.answer().map(|_| expected), "{kind}");
+        }
     }
 
     #[tokio::test(start_paused = true)]

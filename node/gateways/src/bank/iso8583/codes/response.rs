@@ -125,6 +125,8 @@ const CODES: &[([u8; 2], Outcome, &str)] = &[
 impl ResponseCode {
     /// 00: approved.
     pub const APPROVED: Self = Self(*b"00");
+    /// 40: the function is not supported.
+    pub const NOT_SUPPORTED: Self = Self(*b"40");
     /// 77: the connection is not signed on.
     pub const SIGN_ON_NEEDED: Self = Self(*b"77");
 
