@@ -15,6 +15,9 @@ use crate::books::{Books, NewEntry};
 /// Default balance of a card: ten thousand yuan.
 const BALANCE: Money = Money::yuan(10_000);
 
+/// Transactions that a reversal advice can undo.
+const REVERSIBLE: [Transaction; 3] = [Transaction::Purchase, Transaction::PreAuthorization, Transaction::Completion];
+
 /// One card.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CardState {
@@ -157,7 +160,7 @@ impl BankHost {
     }
 
     fn execute(&mut self, key: Key, request: &Message) -> Result<LedgerEffect, ResponseCode> {
-        let transaction = request.transaction().ok_or(code(b"40"))?;
+        let transaction = request.transaction().ok_or(ResponseCode::NOT_SUPPORTED)?;
         let card = request.pan().ok().flatten().ok_or(code(b"14"))?.digits().to_owned();
         let amount = request.amount().filter(|amount| amount.is_positive()).ok_or(code(b"13"))?;
         let original = request.original_data().ok().flatten().map(|data| original_key(&data));
@@ -262,7 +265,7 @@ impl BankHost {
                     self.card_mut(&card).balance += amount;
                 }
             }
-            _ => return Err(code(b"40")),
+            _ => return Err(ResponseCode::NOT_SUPPORTED),
         }
         done.cancelled = false;
         self.done.insert(key, done);
@@ -308,10 +311,13 @@ impl BankHost {
         }
     }
 
-    /// Undoes the original transaction. An original that has not arrived is blocked.
+    /// Undoes the original transaction. An original that has not arrived is blocked. Only debits and holds can be
+    /// reversed; money that was returned or paid out stays on the card.
     fn reverse(&mut self, original: Key, card: &str) -> Result<LedgerEffect, ResponseCode> {
-        if self.done.get(&original).is_some_and(|done| done.card != card) {
-            return Err(code(b"25"));
+        match self.done.get(&original) {
+            Some(done) if done.card != card => return Err(code(b"25")),
+            Some(done) if !REVERSIBLE.contains(&done.transaction) => return Err(ResponseCode::NOT_SUPPORTED),
+            _ => {}
         }
         self.blocked_keys.insert(original, ());
         let Some(done) = self.done.get_mut(&original) else { return Ok(None) };
@@ -421,4 +427,48 @@ fn value_of(institution: Option<Institution>) -> u64 {
 
 fn original_key(data: &OriginalData) -> Key {
     (data.kind, data.stan, data.transmission_time, value_of(data.acquirer()))
+}
+
+#[cfg(test)]
+mod tests {
+    use mpss_gateways::bank::iso8583::{Pan, ProcessingCode, TimeOfDay};
+
+    use super::*;
+
+    const CARD: &str = "6212345678901234567";
+
+    fn message(kind: MessageType, processing: ProcessingCode, stan: u32, original: Option<&Message>) -> Message {
+        let mut message = Message::new(kind);
+        let (date, time) = MonthDay::new(1, 2).zip(TimeOfDay::new(3, 4, 5)).expect("a valid time");
+        message.set_transmission_time(MonthDayTime { date, time });
+        message.set_stan(Stan::new(stan).expect("in range"));
+        message.set_pan(&Pan::new(CARD).expect("a card number"));
+        message.set_processing_code(processing);
+        message.set_amount(Money::yuan(5)).expect("an amount");
+        if let Some(data) = original.and_then(OriginalData::of) {
+            message.set_original_data(&data);
+        }
+        message
+    }
+
+    #[test]
+    fn reversal_is_approved_only_if_it_moves_the_money_back() {
+        let mut bank = BankHost::default();
+        let mut send = |request: &Message| {
+            let code = bank.answer(request, None).and_then(|response| response.response_code().ok()?);
+            (code.expect("a response code"), BALANCE - bank.card(CARD).balance)
+        };
+        let (buy, give_back) = (ProcessingCode::PURCHASE, ProcessingCode::VOID_OR_REFUND);
+        let purchase = message(MessageType::FinancialRequest, buy, 1, None);
+        let refund = message(MessageType::FinancialAdvice, give_back, 2, Some(&purchase));
+        assert_eq!(send(&purchase), (ResponseCode::APPROVED, Money::yuan(5)));
+        assert_eq!(send(&refund), (ResponseCode::APPROVED, Money::ZERO));
+        let reversal = message(MessageType::ReversalAdvice, give_back, 3, Some(&refund));
+        assert_eq!(send(&reversal), (ResponseCode::NOT_SUPPORTED, Money::ZERO));
+
+        let purchase = message(MessageType::FinancialRequest, buy, 4, None);
+        assert_eq!(send(&purchase), (ResponseCode::APPROVED, Money::yuan(5)));
+        let reversal = message(MessageType::ReversalAdvice, buy, 5, Some(&purchase));
+        assert_eq!(send(&reversal), (ResponseCode::APPROVED, Money::ZERO));
+    }
 }
