@@ -1,47 +1,20 @@
 //! Balance enquiries for a bound card.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use mpss_domain::command;
 use mpss_domain::rails::funding::Card;
 use mpss_domain::{Command, Verb};
-use mpss_gateways::bank::iso8583::{Institution, Message, ResponseCode, SwitchFailure};
-use mpss_gateways::bank::rail::{Acquirer, BankLink, BankRail};
-use mpss_gateways::rail::Lost;
-use mpss_runtime::BoxFuture;
-use mpss_simulators::bank::{BankHost, CardState};
-use parking_lot::Mutex;
+use mpss_gateways::bank::iso8583::{Institution, SwitchFailure};
+use mpss_gateways::bank::rail::{Acquirer, BankRail};
+use mpss_simulators::bank::{BankSimulator, CardState};
+use mpss_simulators::manner::Manner;
 
 use super::*;
 
 /// Card token used for every binding in these tests.
 pub(super) const TOKEN: &str = "6212345678901234567";
 const CODE: u32 = 123_456;
-
-/// A bank in this process, or none that answers.
-#[derive(Default)]
-struct Bank {
-    host: Mutex<BankHost>,
-    refuses: Mutex<Option<ResponseCode>>,
-    silent: Mutex<bool>,
-}
-
-struct ToBank(Arc<Bank>);
-
-impl BankLink for ToBank {
-    fn exchange(&self, request: Message, _: Duration) -> BoxFuture<'_, Result<Message, Lost>> {
-        // As it comes over the wire.
-        let refused = *self.0.refuses.lock();
-        let answer = self.0.host.lock().answer(&request, refused).ok_or(Lost::Unknown);
-        let answer = if *self.0.silent.lock() { Err(Lost::Unknown) } else { answer };
-        Box::pin(std::future::ready(answer))
-    }
-
-    fn late(&self) -> BoxFuture<'_, Message> {
-        Box::pin(std::future::pending())
-    }
-}
 
 /// Our identity at the simulated bank.
 pub(super) fn acquirer() -> Acquirer {
@@ -68,8 +41,8 @@ pub(super) async fn bound(shop: &Shop, last: u64, pre_freeze: bool) -> String {
 #[tokio::test(start_paused = true)]
 async fn what_is_on_the_card_is_asked_at_the_bank() {
     let mut trial = Trial::start().await;
-    let bank = Arc::new(Bank::default());
-    trial.context.rails.bank = Some(Arc::new(BankRail::new(Arc::new(ToBank(bank.clone())), acquirer())));
+    let bank = Arc::new(BankSimulator::new(1));
+    trial.context.rails.bank = Some(Arc::new(BankRail::new(bank.clone(), acquirer())));
     let shop = Shop::open_over(trial, |_| {});
     let account = bound(&shop, 1, false).await;
     let path = format!("/v1/accounts/{account}/bank-balance");
@@ -92,9 +65,9 @@ async fn what_is_on_the_card_is_asked_at_the_bank() {
 
     bank.host.lock().set_card(TOKEN, CardState { blocked: true, ..state });
     shop.get(&path).await.problem(422, "card_unusable");
-    *bank.refuses.lock() = Some(ResponseCode::new(b"91").expect("two digits"));
+    bank.temper.behave(Manner { refused: 1_000_000, refusal: "91".into(), ..Manner::default() });
     shop.get(&path).await.problem(422, "rail_unavailable");
-    *bank.silent.lock() = true;
+    bank.temper.behave(Manner { dead: true, ..Manner::default() });
     shop.get(&path).await.problem(422, "rail_unavailable");
 
     let stored = shop.account(2, 100).await;
