@@ -40,7 +40,7 @@ pub(super) enum Command {
     /// Run every seed that ever failed, each as its scenario is kept
     Pinned(Pinned),
     // No doc comment: it would replace the help text of the argument struct.
-    Edge(crate::edge::Arguments),
+    Edge(super::edge::Edge),
     /// List the scenarios that come with the program, or print one
     Scenarios(Scenarios),
     /// List every kind of fault, with its usual rate

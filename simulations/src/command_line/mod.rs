@@ -4,6 +4,7 @@ use std::process::ExitCode;
 
 mod apart;
 mod arguments;
+mod edge;
 mod exit_code;
 mod explain;
 mod hunt;
@@ -23,7 +24,6 @@ pub use arguments::Arguments;
 
 use arguments::Command;
 
-use crate::edge;
 use exit_code::INCONCLUSIVE;
 
 /// A function that seeds the process's source of OS randomness. The binary supplies it, because a library that linked
@@ -41,7 +41,7 @@ pub fn run(arguments: Arguments, entropy: Entropy) -> ExitCode {
         Command::Shrink(args) => shrink::run(&args),
         Command::Explain(args) => explain::run(&args),
         Command::Pinned(args) => pinned::run(&args),
-        Command::Edge(args) => Ok(edge::command(&args, &["edge"], entropy)),
+        Command::Edge(args) => args.run(entropy),
         Command::Scenarios(args) => words::scenarios(args.name.as_deref()),
         Command::Faults => words::faults(),
         Command::Properties => words::properties(),

@@ -13,7 +13,6 @@
 //! Each host has a runtime of its own: a crash ends every task there is. One run belongs to one
 //! process; the same program and the same seed give the same trace.
 
-pub mod arguments;
 pub mod callers;
 pub mod clock;
 pub mod faults;
@@ -35,8 +34,6 @@ use mpss_domain::ProvinceId;
 use mpss_routing::{national_plan, subscribers_of};
 use parking_lot::Mutex;
 use turmoil::Sim;
-
-pub use arguments::{Arguments, command};
 
 use crate::oracle::Monitor;
 use crate::outside::{FaultProfile, SimSmsc, SimSps};

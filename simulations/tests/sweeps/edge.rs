@@ -4,11 +4,8 @@
 
 use std::process::{Command, Output};
 
-/// The program, and the words that come before the edge's own.
-const PROGRAM: (&str, &[&str]) = (env!("CARGO_BIN_EXE_mpss-edge"), &[]);
-
 fn edge(arguments: &[&str]) -> Output {
-    Command::new(PROGRAM.0).args(PROGRAM.1).args(arguments).output().expect("the command starts")
+    Command::new(env!("CARGO_BIN_EXE_mpss-sim")).arg("edge").args(arguments).output().expect("the command starts")
 }
 
 fn passes(arguments: &[&str]) -> String {
@@ -59,5 +56,5 @@ fn one_seed_is_one_run() {
 fn a_mistake_is_named_and_is_no_pass() {
     let output = edge(&["--seeds", "7"]);
     assert_eq!(output.status.code(), Some(2));
-    assert!(String::from_utf8_lossy(&output.stderr).contains("--seeds: \"7\" is not two numbers"));
+    assert!(String::from_utf8_lossy(&output.stderr).contains("\"7\" is neither two numbers"));
 }

@@ -1,20 +1,14 @@
-//! The command: one seed in this process, or many, each in a process of its own.
+//! `mpss-sim edge`: runs one seed of the HTTP layer simulation in this process, or many in child processes.
 
 use std::collections::BTreeMap;
 use std::process::Command;
-use std::time::Duration;
 
 use clap::Args;
-use rustix::time::{ClockId, clock_gettime};
 
-use super::{EdgePlan, EdgeReport, run};
-
-/// Everything was as it must be.
-const PASSED: u8 = 0;
-/// Something was violated.
-const VIOLATED: u8 = 1;
-/// The run itself went wrong, or showed nothing: that is no pass.
-const INCONCLUSIVE: u8 = 2;
+use super::exit_code::{INCONCLUSIVE, PASSED, VIOLATED};
+use super::progress::real_time;
+use super::seeds::Seeds;
+use crate::edge::{EdgePlan, EdgeReport, run};
 
 /// Sweeps of fewer seeds are not asked to have shown everything.
 const SEEDS_THAT_SHOW: u64 = 20;
@@ -64,13 +58,13 @@ const MUST_BE_SHOWN: &[&str] = &[
 
 /// The HTTP edge from seeds: real doors behind a simulated TCP network, with rude callers and faults
 #[derive(Debug, Clone, Args)]
-pub struct Arguments {
+pub(super) struct Edge {
     /// Run one seed in this process
     #[arg(long, conflicts_with = "seeds")]
     seed: Option<u64>,
     /// Run these seeds, first and last, each in a process of its own, and stop at the first violation
     #[arg(long, default_value = "1..20")]
-    seeds: String,
+    seeds: Seeds,
     /// Run every seed twice and compare the traces
     #[arg(long, conflicts_with = "seed")]
     twice: bool,
@@ -85,21 +79,12 @@ pub struct Arguments {
     echo: bool,
 }
 
-/// Does what the arguments say; `this` are the words that bring another process of this program here.
-/// Returns the exit code: 0 when all was as it must be, 1 for a violation, 2 when nothing was shown.
-#[must_use]
-pub fn command(arguments: &Arguments, this: &[&str], entropy: fn(u64)) -> u8 {
-    let result = match arguments.seed {
-        Some(seed) => Ok(arguments.run_here(seed, entropy)),
-        None => arguments.sweep(this),
-    };
-    result.unwrap_or_else(|why| {
-        eprintln!("error: {why}");
-        INCONCLUSIVE
-    })
-}
+impl Edge {
+    /// Runs the seeds and returns the exit code.
+    pub(super) fn run(&self, entropy: fn(u64)) -> Result<u8, String> {
+        self.seed.map_or_else(|| self.sweep(), |seed| Ok(self.run_here(seed, entropy)))
+    }
 
-impl Arguments {
     #[expect(clippy::print_stdout, reason = "what the command is for")]
     fn run_here(&self, seed: u64, entropy: fn(u64)) -> u8 {
         // From here on whoever asks the system for random bytes gets the seed's.
@@ -114,24 +99,18 @@ impl Arguments {
     }
 
     #[expect(clippy::print_stdout, reason = "what the command is for")]
-    fn sweep(&self, this: &[&str]) -> Result<u8, String> {
-        let wrong = || format!("--seeds: {:?} is not two numbers such as 1..100", self.seeds);
-        let (first, last) = self.seeds.split_once("..").ok_or_else(wrong)?;
-        let (first, last): (u64, u64) = (first.parse().map_err(|_| wrong())?, last.parse().map_err(|_| wrong())?);
-        if first > last {
-            return Err(wrong());
-        }
+    fn sweep(&self) -> Result<u8, String> {
         let (begun, mut virtual_ms) = (real_time(), 0);
         let mut counts: BTreeMap<String, u64> = BTreeMap::new();
-        for seed in first..=last {
-            let (code, text) = self.apart(this, seed)?;
+        for seed in self.seeds.first..=self.seeds.last {
+            let (code, text) = self.apart(seed)?;
             if code != Some(i32::from(PASSED)) {
                 println!("{text}");
                 println!("again         mpss-sim edge --seed={seed} {}", self.scene().join(" "));
                 return Ok(if code == Some(i32::from(VIOLATED)) { VIOLATED } else { INCONCLUSIVE });
             }
             if self.twice {
-                let again = self.apart(this, seed)?.1;
+                let again = self.apart(seed)?.1;
                 let traces = [&text, &again].map(|text| field(text, "trace").to_owned());
                 if traces[0].is_empty() || traces[0] != traces[1] {
                     println!("seed {seed}: {}, then {}\n{text}\n{again}", traces[0], traces[1]);
@@ -147,7 +126,7 @@ impl Arguments {
         for (what, times) in &counts {
             println!("{times:>9}  {what}");
         }
-        let (runs, took) = (last - first + 1, real_time().saturating_sub(begun));
+        let (runs, took) = (self.seeds.count(), real_time().saturating_sub(begun));
         let twice = if self.twice { " twice, equal traces" } else { "" };
         println!(
             "{runs} seeds{twice}, 0 violations; {} virtual seconds in {} s, {} times real time",
@@ -169,10 +148,10 @@ impl Arguments {
     }
 
     /// One seed in a process of its own: exit code and what it printed.
-    fn apart(&self, this: &[&str], seed: u64) -> Result<(Option<i32>, String), String> {
+    fn apart(&self, seed: u64) -> Result<(Option<i32>, String), String> {
         let program = std::env::current_exe().map_err(|error| error.to_string())?;
         let mut command = Command::new(program);
-        command.args(this).arg(format!("--seed={seed}")).args(self.scene());
+        command.arg("edge").arg(format!("--seed={seed}")).args(self.scene());
         let output = command.output().map_err(|error| error.to_string())?;
         let text = format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
         Ok((output.status.code(), text))
@@ -202,10 +181,4 @@ fn told(seed: u64, report: &EdgeReport) -> String {
 
 fn field<'a>(text: &'a str, name: &str) -> &'a str {
     text.lines().find_map(|line| line.strip_prefix(name)).map(str::trim).unwrap_or_default()
-}
-
-/// The machine's own time: in this program the usual clocks stand still.
-fn real_time() -> Duration {
-    let now = clock_gettime(ClockId::Monotonic);
-    Duration::new(now.tv_sec.unsigned_abs(), u32::try_from(now.tv_nsec).unwrap_or(0))
 }
