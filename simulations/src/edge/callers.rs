@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use mpss_api_types::Response;
 use mpss_domain::products::Application;
 use mpss_domain::{Money, ProvinceId};
 use mpss_routing::PeerCall;
@@ -14,15 +15,13 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use super::clock::{ms, now};
-use super::http::{Http, Reply};
+use super::http::Http;
 use super::machine::{PUBLIC_PORT, name_of};
 use super::request_outcome::{self, RequestOutcome};
 use super::scene::Scene;
-use crate::people::Goods;
+use crate::people::{Goods, PASSWORD, Person};
 use crate::world::SeededRandom;
 
-/// Everybody's payment password.
-pub const PASSWORD: &str = "482913";
 /// Price of every product, in fen.
 const PRICE: i64 = 200;
 /// Opening balance of every subscriber, in fen.
@@ -33,15 +32,6 @@ const PATIENCE: Duration = Duration::from_secs(60);
 const CALM_MAX: Duration = Duration::from_secs(2);
 /// Pauses between tries, in ms.
 const PAUSE_MS: (u64, u64) = (20, 400);
-
-/// A subscriber.
-#[derive(Debug, Clone)]
-pub struct Person {
-    /// The number.
-    pub msisdn: String,
-    /// Home.
-    pub home: ProvinceId,
-}
 
 /// State known to one subscriber.
 #[derive(Debug, Clone, Default)]
@@ -63,7 +53,7 @@ pub type Book = Arc<Mutex<BTreeMap<String, (Person, Knows)>>>;
 #[derive(Debug)]
 pub enum Ended {
     /// It was answered.
-    Answered(Reply),
+    Answered(Response),
     /// The caller has gone. It may have been done only when `unknown`.
     Gone {
         /// Some try may have been carried out.
@@ -171,7 +161,7 @@ impl Caller {
     /// When it does not.
     pub async fn must(&self, province: ProvinceId, path: &str, key: &str, body: Value) -> Result<Value, String> {
         match self.ask(province, path, key, &body, Patience::Endless).await {
-            Ended::Answered(reply) if reply.status < 300 => Ok(reply.json()),
+            Ended::Answered(reply) if reply.status < 300 => Ok(reply.body),
             ended => Err(format!("{province} {path}: {ended:?}")),
         }
     }
@@ -207,7 +197,7 @@ impl Caller {
         let amount = Money::fen(ENDOWMENT).to_string();
         let top_up = json!({ "method": "cash", "amount": amount });
         self.must(home, &format!("/v1/accounts/{account}/top-ups"), &format!("top-{msisdn}"), top_up).await?;
-        let person = Person { msisdn: msisdn.to_owned(), home };
+        let person = Person { msisdn: msisdn.to_owned(), home, account };
         book.lock().insert(msisdn.to_owned(), (person.clone(), Knows::default()));
         Ok(person)
     }
@@ -282,7 +272,7 @@ impl Caller {
         let Some((_, knows)) = book.get_mut(&me.msisdn) else { return };
         match ended {
             Ended::Answered(reply) => {
-                if let Some(id) = reply.json()["transfer_id"].as_str() {
+                if let Some(id) = reply.body["transfer_id"].as_str() {
                     knows.transfers.insert(id.to_owned());
                     self.scene.count("transfers answered");
                 }
@@ -307,7 +297,7 @@ pub fn note_order(ended: Ended, me: &Person, book: &Book) -> Option<String> {
     let (_, knows) = book.get_mut(&me.msisdn)?;
     match ended {
         Ended::Answered(reply) => {
-            let order = reply.json()["order_id"].as_str().map(str::to_owned)?;
+            let order = reply.body["order_id"].as_str().map(str::to_owned)?;
             knows.orders.insert(order.clone());
             Some(order)
         }

@@ -8,10 +8,10 @@ use http_body_util::{BodyExt, Full, Limited};
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use mpss_api::development;
+use mpss_api_types::Response;
 use mpss_routing::http::{NoReply, NodeLink, REPLY_BYTES_MAX};
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::BoxFuture;
-use serde_json::Value;
 
 use super::scene::Scene;
 use super::tcp::Connector;
@@ -24,31 +24,6 @@ const IDLE_MAX: Duration = Duration::from_secs(3);
 pub struct Http {
     client: Client<Connector, Full<Bytes>>,
     scene: Scene,
-}
-
-/// A response.
-#[derive(Debug, Clone)]
-pub struct Reply {
-    /// The status.
-    pub status: u16,
-    /// Names in lower case, and values.
-    pub headers: Vec<(String, String)>,
-    /// The body.
-    pub body: Bytes,
-}
-
-impl Reply {
-    /// A header's value.
-    #[must_use]
-    pub fn header(&self, name: &str) -> Option<&str> {
-        self.headers.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())
-    }
-
-    /// The body as JSON.
-    #[must_use]
-    pub fn json(&self) -> Value {
-        serde_json::from_slice(&self.body).unwrap_or(Value::Null)
-    }
 }
 
 impl Http {
@@ -64,34 +39,18 @@ impl Http {
     ///
     /// # Errors
     /// Returns an error if a step gets no complete response.
-    pub async fn send(&self, url: &str, call: PeerCall, deadline: Duration) -> Result<Reply, NoReply> {
-        let transport = move |call: PeerCall| async move {
-            let reply =
-                self.ask(&format!("{url}{}", call.path), &call.method, &call.headers, call.body, deadline).await?;
-            Ok(PeerReply { status: reply.status, headers: reply.headers, body: reply.body })
-        };
-        let PeerReply { status, headers, body } = development::send(call, transport).await?;
-        Ok(Reply { status, headers, body })
+    pub async fn send(&self, url: &str, call: PeerCall, deadline: Duration) -> Result<Response, NoReply> {
+        let transport = move |call: PeerCall| async move { self.request(url, &call, deadline).await };
+        development::send(call, transport).await.map(Response::from)
     }
 
-    /// Asks `url`, for `deadline` at most.
-    ///
-    /// # Errors
-    /// When there was no whole answer.
-    pub async fn ask(
-        &self,
-        url: &str,
-        method: &str,
-        headers: &[(String, String)],
-        body: Bytes,
-        deadline: Duration,
-    ) -> Result<Reply, NoReply> {
-        let method = Method::from_bytes(method.as_bytes()).map_err(|_| NoReply::NotSent)?;
-        let mut request = Request::builder().method(method).uri(url);
-        for (name, value) in headers {
+    async fn request(&self, url: &str, call: &PeerCall, deadline: Duration) -> Result<PeerReply, NoReply> {
+        let method = Method::from_bytes(call.method.as_bytes()).map_err(|_| NoReply::NotSent)?;
+        let mut request = Request::builder().method(method).uri(format!("{}{}", url.trim_end_matches('/'), call.path));
+        for (name, value) in &call.headers {
             request = request.header(name, value);
         }
-        let request = request.body(Full::new(body)).map_err(|_| NoReply::NotSent)?;
+        let request = request.body(Full::new(call.body.clone())).map_err(|_| NoReply::NotSent)?;
         let asked = async {
             let response = self.client.request(request).await;
             let response =
@@ -102,7 +61,7 @@ impl Http {
             let headers = headers
                 .map(|(name, value)| (name.to_string(), String::from_utf8_lossy(value.as_bytes()).into_owned()))
                 .collect();
-            Ok(Reply { status: parts.status.as_u16(), headers, body: body.to_bytes() })
+            Ok(PeerReply { status: parts.status.as_u16(), headers, body: body.to_bytes() })
         };
         tokio::time::timeout(deadline, asked).await.unwrap_or_else(|_| {
             self.scene.count("requests given up by their caller");
@@ -123,10 +82,9 @@ impl NodeLink for Link {
         deadline: Duration,
     ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
         Box::pin(async move {
-            let url = format!("{}{}", url.trim_end_matches('/'), call.path);
-            let reply = self.0.ask(&url, &call.method, &call.headers, call.body.clone(), deadline).await?;
+            let reply = self.0.request(url, call, deadline).await?;
             self.0.scene.count("calls between provinces");
-            Ok(PeerReply { status: reply.status, headers: reply.headers, body: reply.body })
+            Ok(reply)
         })
     }
 }

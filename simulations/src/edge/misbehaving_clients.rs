@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use mpss_api_types::Response;
 use mpss_domain::base::ids::IssuedId as _;
 use mpss_domain::{LogTime, OrderId, PaymentId, ProvinceId, ReversalId};
 use mpss_routing::wire::{DEADLINE_HEADER, NOT_DONE_HEADER};
@@ -13,16 +14,15 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
-use super::callers::{Book, Caller, Ended, Patience, Person, note_order, purchase};
+use super::callers::{Book, Caller, Ended, Patience, note_order, purchase};
 use super::clock::{ms, now, wall_ms};
-use super::http::Reply;
 use super::machine::{
     BODY_BYTES_MAX, CONNECTIONS_MAX, HEADER_DEADLINE, IDLE_MAX, IN_FLIGHT_MAX, Machine, PEER_PORT, PUBLIC_PORT,
 };
 use super::raw::{Raw, change};
 use super::request_outcome::{self, RequestOutcome};
 use super::scene::Calm;
-use crate::people::Goods;
+use crate::people::{Goods, Person};
 
 /// One way to or from the rude caller's host, always the same.
 pub const LATENCY: Duration = Duration::from_millis(5);
@@ -394,7 +394,7 @@ impl Rude {
         ended.sort_by_key(|one| one.0);
         let served = ended.iter().all(|(_, _, came, _)| came.served);
         let offered = ended.iter().filter(|(_, _, came, _)| came.in_time).count();
-        let status = |reply: &Option<Reply>| reply.as_ref().map(|reply| reply.status);
+        let status = |reply: &Option<Response>| reply.as_ref().map(|reply| reply.status);
         let refused = |reply| matches!(status(reply), Some(429 | 503));
         let refused = ended.iter().filter(|(_, _, came, reply)| came.in_time && came.at_once && refused(reply)).count();
         for (number, key, _, reply) in ended.into_iter().filter(|(_, _, came, _)| came.sent) {
@@ -438,7 +438,7 @@ impl Rude {
         raw.write(&[head, body].concat()).await;
         let reply = raw.reply(ANSWER_MAX).await;
         let took = now().saturating_sub(begun);
-        let told = reply.as_ref().map(|reply| (reply.status, reply.json()["code"].as_str().map(str::to_owned)));
+        let told = reply.as_ref().map(|reply| (reply.status, reply.body["code"].as_str().map(str::to_owned)));
         let right = told == Some((504, Some("outcome_unknown".to_owned())))
             && reply.is_some_and(|reply| reply.header(NOT_DONE_HEADER).is_none())
             && took >= given
@@ -451,7 +451,7 @@ impl Rude {
             let (head, body) = change(&path, key, "", &message);
             raw.write(&[head, body].concat()).await;
             let reply = raw.reply(ANSWER_MAX).await;
-            let kind = reply.as_ref().map(|reply| (reply.status, reply.json()["result"]["kind"].clone()));
+            let kind = reply.as_ref().map(|reply| (reply.status, reply.body["result"]["kind"].clone()));
             let open = matches!(kind, None | Some((429 | 503 | 504, _)));
             let right = kind == Some((200, Value::from("done")));
             self.expect(&raw, "deadlines between provinces", key, right || open, &format!("asked again: {kind:?}"))?;
@@ -465,7 +465,7 @@ impl Rude {
     }
 
     /// Writes down what a raw answer to a purchase came to; returns the order it names.
-    fn note(&self, key: &str, machine: &Machine, reply: Option<Reply>, later: Later) -> Option<String> {
+    fn note(&self, key: &str, machine: &Machine, reply: Option<Response>, later: Later) -> Option<String> {
         let ended = match request_outcome::of(reply.ok_or(mpss_routing::http::NoReply::Unknown)) {
             Ok(RequestOutcome::Answer(reply)) => Ended::Answered(reply),
             Ok(RequestOutcome::Refused(_)) => Ended::Gone { unknown: false },

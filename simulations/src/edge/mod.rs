@@ -37,9 +37,9 @@ use turmoil::Sim;
 
 use crate::oracle::Monitor;
 use crate::outside::{FaultProfile, SimSmsc, SimSps};
-use crate::people::Goods;
+use crate::people::{Goods, Person};
 use crate::world::{Exchanges, SeededRandom, SimClock};
-use callers::{Book, Caller, Person};
+use callers::{Book, Caller};
 use clock::ms;
 use faults::Faults;
 use http::Http;

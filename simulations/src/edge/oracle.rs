@@ -3,29 +3,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mpss_domain::{EffectId, Money, Msisdn, OrderId, OrderStatus, PaymentStatus, ProvinceId, State, TransferStatus};
+use mpss_domain::{Money, Msisdn, OrderId, OrderStatus, PaymentStatus, ProvinceId, State, TransferStatus};
 
 use super::callers::{Book, ENDOWMENT};
 use super::machine::{CONNECTIONS_MAX, IN_FLIGHT_MAX, Machine};
 use super::scene::Scene;
+use crate::oracle::{clearing, finality};
 
 /// Orders, transfers and effects that are not at their end.
 #[must_use]
 pub fn open(machines: &[Machine]) -> Vec<String> {
-    let mut open = Vec::new();
-    for machine in machines {
-        let look = |state: &State| {
-            let orders = state.orders().filter(|order| !order.status.is_final());
-            let orders = orders.map(|order| format!("order {} is {}", order.id, order.status.name()));
-            let transfers = state.transfers().filter(|transfer| transfer.status == TransferStatus::Crediting);
-            let transfers = transfers.map(|transfer| format!("transfer {} is crediting", transfer.id));
-            let effects = state.effects_from(EffectId::default()).count();
-            let effects = (effects > 0).then(|| format!("{effects} effects wait"));
-            orders.chain(transfers).chain(effects).map(|what| format!("{}: {what}", machine.name)).collect()
-        };
-        open.extend(machine.read(look).unwrap_or_else(|| vec![format!("{} is down", machine.name)]));
-    }
-    open
+    let open = |machine: &Machine| {
+        let open = machine.read(|state| finality::open_in(&machine.name, state));
+        open.unwrap_or_else(|| vec![format!("{} is down", machine.name)])
+    };
+    machines.iter().flat_map(open).collect()
 }
 
 /// What is held at the doors although everybody has gone.
@@ -61,7 +53,11 @@ pub fn judge(machines: &[Machine], book: &Book, scene: &Scene) {
     country.one_effect(book, scene);
     country.nothing_half_done(scene);
     country.wallets(book, scene);
-    country.clearing(scene);
+    let provinces: Vec<_> = machines.iter().map(|machine| machine.province).collect();
+    let machine_of = |province| machines.iter().find(|machine| machine.province == province);
+    for wrong in clearing::mismatches(&provinces, |province, query| machine_of(province)?.read(query)) {
+        scene.violated("clearing", wrong);
+    }
     for wrong in &country.unbalanced {
         scene.violated("books", wrong);
     }
@@ -75,8 +71,6 @@ struct Country {
     paid: BTreeMap<OrderId, Vec<(Msisdn, Money)>>,
     transfers: BTreeMap<String, (Msisdn, Msisdn, Money, bool)>,
     wallets: BTreeMap<Msisdn, Money>,
-    /// Debt of one province to another, as the first has it in its books.
-    owes: BTreeMap<(ProvinceId, ProvinceId), i128>,
     unbalanced: Vec<String>,
 }
 
@@ -112,13 +106,6 @@ impl Country {
         let balance = state.trial_balance();
         if balance.debits != balance.credits {
             self.unbalanced.push(format!("{province}: debits {} credits {}", balance.debits, balance.credits));
-        }
-        for line in balance.lines {
-            let Some((kind, other)) = line.name.split_once(':') else { continue };
-            let Some(other) = other.parse().ok().and_then(ProvinceId::new) else { continue };
-            if kind == "due_to" || kind == "due_from" {
-                *self.owes.entry((province, other)).or_default() += line.credit - line.debit;
-            }
         }
     }
 
@@ -185,16 +172,6 @@ impl Country {
             let there = self.wallets.get(&msisdn).copied();
             if there != Some(expected) {
                 scene.violated("wallets", format!("{msisdn} has {there:?}, not {expected}"));
-            }
-        }
-    }
-
-    /// What one province owes another is what the other is owed.
-    fn clearing(&self, scene: &Scene) {
-        for (&(one, other), owes) in &self.owes {
-            let owed = self.owes.get(&(other, one)).copied().unwrap_or_default();
-            if owes + owed != 0 {
-                scene.violated("clearing", format!("{one} owes {other} {owes} fen, {other} is owed {} fen", -owed));
             }
         }
     }

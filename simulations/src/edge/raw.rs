@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use mpss_api_types::Response;
+use mpss_routing::PeerReply;
 use serde_json::Value;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use turmoil::net::TcpStream;
 
 use super::clock::now;
-use super::http::Reply;
 use super::machine::Machine;
 
 /// Timeout for being accepted.
@@ -47,7 +48,7 @@ impl Raw {
     }
 
     /// The next answer, within `limit`.
-    pub async fn reply(&mut self, limit: Duration) -> Option<Reply> {
+    pub async fn reply(&mut self, limit: Duration) -> Option<Response> {
         let read = async {
             loop {
                 if let Some((reply, length)) = whole_reply(&self.read) {
@@ -88,7 +89,7 @@ impl Raw {
 }
 
 /// The first answer in `bytes`, when it is whole, and how long it is.
-fn whole_reply(bytes: &[u8]) -> Option<(Reply, usize)> {
+fn whole_reply(bytes: &[u8]) -> Option<(Response, usize)> {
     let head = bytes.windows(4).position(|four| four == b"\r\n\r\n")? + 4;
     let text = String::from_utf8_lossy(&bytes[..head]).into_owned();
     let mut lines = text.split("\r\n");
@@ -98,7 +99,7 @@ fn whole_reply(bytes: &[u8]) -> Option<(Reply, usize)> {
     let length = headers.iter().find(|(name, _)| name == "content-length");
     let length = length.map_or(Some(0), |(_, length)| length.parse::<usize>().ok())?;
     let body = bytes.get(head..head + length)?;
-    Some((Reply { status, headers, body: Bytes::copy_from_slice(body) }, head + length))
+    Some((PeerReply { status, headers, body: Bytes::copy_from_slice(body) }.into(), head + length))
 }
 
 /// A change as it goes over the wire: the head, and the body it announces.

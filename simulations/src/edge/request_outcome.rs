@@ -1,15 +1,14 @@
 //! Outcome of a request: exactly one of an answer, a refusal that says when to come again, or *unknown*.
 
+use mpss_api_types::Response;
 use mpss_routing::http::NoReply;
 use mpss_routing::wire::NOT_DONE_HEADER;
-
-use super::http::Reply;
 
 /// Outcome of one attempt.
 #[derive(Debug, Clone)]
 pub enum RequestOutcome {
     /// Decided, for ever.
-    Answer(Reply),
+    Answer(Response),
     /// Surely not done; worth asking again after this many seconds.
     Refused(u64),
     /// Done or not.
@@ -20,7 +19,7 @@ pub enum RequestOutcome {
 ///
 /// # Errors
 /// When it tells none, or two at once.
-pub fn of(reply: Result<Reply, NoReply>) -> Result<RequestOutcome, String> {
+pub fn of(reply: Result<Response, NoReply>) -> Result<RequestOutcome, String> {
     let reply = match reply {
         Ok(reply) => reply,
         Err(NoReply::NotSent) => return Ok(RequestOutcome::Refused(0)),
@@ -28,8 +27,8 @@ pub fn of(reply: Result<Reply, NoReply>) -> Result<RequestOutcome, String> {
     };
     let not_done = reply.header(NOT_DONE_HEADER) == Some("1");
     let retry_after = reply.header("retry-after").and_then(|seconds| seconds.parse().ok());
-    let code = reply.json()["code"].as_str().unwrap_or_default().to_owned();
-    let wrong = |what: &str| Err(format!("{} {code:?} {what}: {:?}", reply.status, reply.headers));
+    let code = reply.code().to_owned();
+    let wrong = |what: &str| Err(format!("{} {code:?} {what}: {reply:?}", reply.status));
     match reply.status {
         200..=299 | 404 | 413 | 422 if not_done || retry_after.is_some() => wrong("is decided and says that it is not"),
         200..=299 | 404 | 413 | 422 => Ok(RequestOutcome::Answer(reply)),

@@ -1,8 +1,6 @@
 //! Clearing nets to zero: for each pair of provinces, what one says it owes is what the other says it is owed: by
 //! trade alone, and with the positions that were posted (decision 0500).
 
-use std::collections::BTreeMap;
-
 use mpss_domain::{LedgerAccount, ProvinceId, State};
 
 use super::{AtRest, Property};
@@ -22,26 +20,31 @@ impl Property for Clearing {
 
     fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
         let country = rest.country;
-        let mut wrong = Vec::new();
-        for debit in [State::traded, State::balance] {
-            // Net of what `one` owes `other`, as each of them says.
-            let mut says: BTreeMap<(ProvinceId, ProvinceId), i128> = BTreeMap::new();
-            for one in &country.plan().provinces {
-                let Some(leader) = country.leader(*one) else { continue };
-                for other in &country.plan().provinces {
-                    let owes = |state: &State| {
-                        -debit(state, LedgerAccount::DueTo(*other)) - debit(state, LedgerAccount::DueFrom(*other))
-                    };
-                    says.extend(country.read(&leader, owes).map(|owes| ((*one, *other), owes)));
-                }
-            }
-            for (&(one, other), owes) in &says {
-                let owed = says.get(&(other, one)).copied().unwrap_or_default();
-                if owes + owed != 0 {
-                    wrong.push(format!("{one} says it owes {other} {owes} fen, {other} says it is owed {} fen", -owed));
+        mismatches(&country.plan().provinces, |province, query| country.read(&country.leader(province)?, query))
+    }
+}
+
+/// Describes each pair of provinces that disagree on their debt. `read` runs a query on the state of a province.
+pub(crate) fn mismatches(
+    provinces: &[ProvinceId],
+    read: impl Fn(ProvinceId, &dyn Fn(&State) -> i128) -> Option<i128>,
+) -> Vec<String> {
+    let mut wrong = Vec::new();
+    for debit in [State::traded, State::balance] {
+        let debt = |debtor: ProvinceId, creditor: ProvinceId| {
+            read(debtor, &|state: &State| {
+                -debit(state, LedgerAccount::DueTo(creditor)) - debit(state, LedgerAccount::DueFrom(creditor))
+            })
+        };
+        for &one in provinces {
+            for &other in provinces {
+                let Some(owes) = debt(one, other) else { continue };
+                let owed = -debt(other, one).unwrap_or_default();
+                if owes != owed {
+                    wrong.push(format!("{one} says it owes {other} {owes} fen, {other} says it is owed {owed} fen"));
                 }
             }
         }
-        wrong
     }
+    wrong
 }

@@ -45,17 +45,19 @@ pub(crate) fn open(country: &Country) -> Vec<String> {
             open.push(format!("{province} has no leader"));
             continue;
         };
-        let seen = country.read(&leader, |state| {
-            let orders = state.orders().filter(|order| !order.status.is_final());
-            let orders = orders.map(|order| format!("{leader}: order {} is {}", order.id, order.status.name()));
-            let transfers = state.transfers().filter(|transfer| transfer.status == TransferStatus::Crediting);
-            let transfers = transfers.map(|transfer| format!("{leader}: transfer {} is crediting", transfer.id));
-            let waiting = state.effects_from(EffectId::default()).count();
-            let first = state.effects_from(EffectId::default()).next();
-            let effects = first.map(|first| format!("{leader}: {waiting} effects wait, first {first:?}"));
-            orders.chain(transfers).chain(effects).collect::<Vec<_>>()
-        });
-        open.extend(seen.unwrap_or_default());
+        open.extend(country.read(&leader, |state| open_in(&leader, state)).unwrap_or_default());
     }
     open
+}
+
+/// Describes the unfinished orders, transfers and effects in the state of `machine`.
+pub(crate) fn open_in(machine: &str, state: &State) -> Vec<String> {
+    let orders = state.orders().filter(|order| !order.status.is_final());
+    let orders = orders.map(|order| format!("{machine}: order {} is {}", order.id, order.status.name()));
+    let transfers = state.transfers().filter(|transfer| transfer.status == TransferStatus::Crediting);
+    let transfers = transfers.map(|transfer| format!("{machine}: transfer {} is crediting", transfer.id));
+    let waiting = state.effects_from(EffectId::default()).count();
+    let first = state.effects_from(EffectId::default()).next();
+    let effects = first.map(|first| format!("{machine}: {waiting} effects wait, first {first:?}"));
+    orders.chain(transfers).chain(effects).collect()
 }
