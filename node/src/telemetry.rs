@@ -225,7 +225,7 @@ const COUNTERS: &[(&str, &str)] = &[
     ("mpss_driver_steps_total", "Steps of the effect worker, by result"),
     ("mpss_notices_total", "Notices to SPs, by result"),
     ("mpss_calls_total", "Calls to external systems that hold subscribers' money, by rail, operation and result"),
-    ("mpss_bank_unusable_total", "Messages of the bank that could not be read, or whose MAC was wrong"),
+    ("mpss_bank_unusable_total", "Bank messages that were unreadable, had a wrong MAC, or requested a transaction"),
     ("mpss_bank_network_total", "Network messages that the bank sent, by code"),
     ("mpss_sms_total", "Texts handed to the SMS centre, or messages when it speaks SMPP, by result"),
     ("mpss_isag_faults_total", "Faults answered to the ISAG, by code"),
