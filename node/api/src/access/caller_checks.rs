@@ -6,24 +6,25 @@ use mpss_domain::staff::{Act, Outsider, Rights};
 use mpss_domain::{Msisdn, ProvinceId, Refusal};
 use mpss_http::{EdgeCode, Problem};
 
-use super::identity::not_here;
+use super::identity::wrong_province;
 use crate::api_request::ApiRequest;
 use crate::api_state::ApiParts;
 
 impl ApiRequest {
-    /// The rights of a person or script, for operations that no door serves to anybody else.
+    /// Returns the permissions of the authenticated staff user, script or channel.
     pub(crate) fn staff(&self) -> Result<&Rights, Problem> {
         self.caller.rights().ok_or_else(|| EdgeCode::CredentialNeeded.into())
     }
 
-    /// The name of the authenticated staff user; for a script's token, the name of its owner.
+    /// Returns the name of the authenticated staff user or, for a script's token, of its owner.
     pub(crate) fn staff_name(&self) -> Result<String, Problem> {
         Ok(self.staff()?.name.to_string())
     }
 }
 
 impl ApiParts {
-    /// Gives a request of a channel or a node its audit line. Their commands are no acts, so the line comes before.
+    /// Writes an audit record for a request of a channel or node. The state machine does not audit their commands, so
+    /// the record is written first.
     pub(crate) async fn note_request(
         &self,
         call: &ApiRequest,
@@ -47,7 +48,7 @@ impl ApiParts {
         self.staff.note_before(note).await.map_err(Problem::unanswered)
     }
 
-    /// A subscriber asks for the own number alone, a channel for those of its province.
+    /// Checks that a subscriber uses their own number, and a channel only numbers of its province.
     pub(crate) fn check_number(&self, call: &ApiRequest, msisdn: Msisdn) -> Result<(), Problem> {
         match call.caller.who {
             Who::Subscriber(own) if own != msisdn => Err(Problem::refused(Refusal::NotPermitted).blaming("msisdn")),
@@ -56,7 +57,7 @@ impl ApiParts {
         }
     }
 
-    /// The name of the authenticated cash agent, who takes and pays out cash only for accounts of its own province.
+    /// Returns the name of the authenticated cash agent, which may handle cash only for accounts of its own province.
     pub(crate) fn cash_agent(&self, call: &ApiRequest, home: Option<ProvinceId>) -> Result<String, Problem> {
         if call.staff()?.channel != Some(Outsider::Agent) {
             return Err(Refusal::NotPermitted.into());
@@ -67,6 +68,6 @@ impl ApiParts {
 
     /// Refuses a request about a record of another province. Staff and cash agents have permissions only in their own.
     pub(crate) fn check_province(&self, owner: Option<ProvinceId>) -> Result<(), Problem> {
-        self.elsewhere(owner).map_or(Ok(()), |owner| Err(not_here(owner)))
+        self.elsewhere(owner).map_or(Ok(()), |owner| Err(wrong_province(owner)))
     }
 }

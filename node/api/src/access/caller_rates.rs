@@ -3,12 +3,12 @@
 use mpss_core::context::Context;
 use mpss_http::rate_limit::Rates;
 
-/// Sign-ins a second for one name.
-const SIGN_INS_OF_NAME: u32 = 1;
-/// Sign-ins a second from one address.
-const SIGN_INS_OF_ADDRESS: u32 = 5;
+/// Sign-in attempts per second for one user name.
+const SIGN_INS_PER_NAME: u32 = 1;
+/// Sign-in attempts per second from one IP address.
+const SIGN_INS_PER_ADDRESS: u32 = 5;
 
-/// Buckets of each kind.
+/// The rate limiters of one node, by caller type.
 pub(crate) struct CallerRates {
     pub(super) addresses: Rates,
     pub(super) subscribers: Rates,
@@ -30,8 +30,8 @@ impl CallerRates {
             people: rates(door.person_requests_per_second),
             tokens: rates(door.token_requests_per_second),
             provinces: rates(door.province_requests_per_second),
-            sign_in_names: rates(SIGN_INS_OF_NAME),
-            sign_in_addresses: rates(SIGN_INS_OF_ADDRESS),
+            sign_in_names: rates(SIGN_INS_PER_NAME),
+            sign_in_addresses: rates(SIGN_INS_PER_ADDRESS),
         }
     }
 }

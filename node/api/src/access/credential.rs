@@ -1,5 +1,5 @@
-//! Authentication of the public API's callers. A route says what its callers prove themselves with; that is checked when
-//! the request has been read, before its handler runs.
+//! Authentication of partners by request signature. The route declares the credential, which is verified after the body
+//! has been read and before the handler runs.
 
 use mpss_config::VersionedKey;
 use mpss_core::caller::{Caller, Proof, Who};
@@ -9,30 +9,30 @@ use mpss_secrets::shared_key_signature::verify;
 use crate::api_request::ApiRequest;
 use crate::api_state::ApiParts;
 
-/// What the callers of a route prove themselves with.
+/// The kind of signature that a partner's route requires.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Credential {
-    /// An SP signs with a key of its own.
+    /// An SP's own key (RFC 9421).
     Sp,
-    /// The bank signs with the key agreed with it.
+    /// The key shared with the bank.
     Bank,
-    /// The UPP signs with the key agreed with it.
+    /// The key shared with the UPP.
     Upp,
-    /// The SMS centre signs with the key agreed with it.
+    /// The key shared with the SMSC.
     SmsCentre,
-    /// Each voice gateway signs with a key of its own.
+    /// The key of any configured voice gateway.
     VoiceGateway,
 }
 
 impl ApiParts {
-    /// Who has sent this request, proved with what its route wants.
+    /// Verifies the request's signature and returns the partner that signed it.
     ///
     /// # Errors
-    /// [`EdgeCode::BadSignature`]; for SPs what [`ApiParts::signed_by`] says.
+    /// [`EdgeCode::BadSignature`], or for an SP the errors of [`ApiParts::signed_by`].
     pub(crate) async fn authenticate(&self, call: &ApiRequest, credential: Credential) -> Result<Caller, Problem> {
         let settings = &self.context.settings;
-        let shared = |who: Who, key: Option<&[u8]>, unknown: &'static str| {
-            let signed = self.is_signed(call, key, unknown).or_else(|problem| {
+        let shared = |who: Who, key: Option<&[u8]>, no_key_detail: &'static str| {
+            let signed = self.verify_shared_key(call, key, no_key_detail).or_else(|problem| {
                 let name = match who {
                     Who::Bank => VersionedKey::Bank,
                     Who::Upp => VersionedKey::Upp,
@@ -42,7 +42,7 @@ impl ApiParts {
                 settings
                     .other_keys(name)
                     .iter()
-                    .find(|key| self.is_signed(call, Some(key), "").is_ok())
+                    .find(|key| self.verify_shared_key(call, Some(key), "").is_ok())
                     .ok_or(problem)?;
                 metrics::counter!("mpss_other_key_requests_total", "key" => name.name()).increment(1);
                 Ok(())
@@ -53,7 +53,7 @@ impl ApiParts {
             Credential::Sp => Ok(Caller::new(Who::Sp(Box::pin(self.signed_by(call)).await?), Proof::Signature)),
             Credential::Bank => shared(Who::Bank, self.context.rails.bank_door_key.as_deref(), "no bank is known here"),
             Credential::Upp => shared(Who::Upp, self.context.rails.upp_door_key.as_deref(), "no UPP is known here"),
-            // A request without an id is refused for that first, signed or not.
+            // A missing idempotency key is reported before a bad signature.
             Credential::SmsCentre => {
                 call.key()?;
                 let key = settings.outbox.sms_door_key_bytes();
@@ -68,20 +68,25 @@ impl ApiParts {
                         Err(problem) => refusal = Some(problem),
                     }
                 }
-                let what = "no voice gateway is known here";
-                Err(refusal.unwrap_or_else(|| Problem::field(EdgeCode::BadSignature, "mpss-signature", what)))
+                let detail = "no voice gateway is known here";
+                Err(refusal.unwrap_or_else(|| Problem::field(EdgeCode::BadSignature, "mpss-signature", detail)))
             }
         }
     }
 
-    /// Is this request signed with the key of whom it must come from? `unknown` says what there is no key for.
-    fn is_signed(&self, call: &ApiRequest, key: Option<&[u8]>, unknown: &'static str) -> Result<(), Problem> {
-        let refused = |what: &'static str| Err(Problem::field(EdgeCode::BadSignature, "mpss-signature", what));
-        let Some(key) = key else { return refused(unknown) };
+    /// Verifies the `mpss-signature` header with a shared key. `no_key_detail` is the error text if `key` is `None`.
+    fn verify_shared_key(
+        &self,
+        call: &ApiRequest,
+        key: Option<&[u8]>,
+        no_key_detail: &'static str,
+    ) -> Result<(), Problem> {
+        let refused = |detail: &'static str| Err(Problem::field(EdgeCode::BadSignature, "mpss-signature", detail));
+        let Some(key) = key else { return refused(no_key_detail) };
         let given = call.headers().get("mpss-signature").and_then(|value| value.to_str().ok()).unwrap_or_default();
         match verify(key, given, self.real_ms(), call.method().as_str(), call.target(), &call.body) {
             Ok(()) => Ok(()),
-            Err(what) => refused(what),
+            Err(detail) => refused(detail),
         }
     }
 }

@@ -56,7 +56,7 @@ pub(super) fn listener_for(api: &ApiParts, request: &Request) -> Door {
             .read(|state| state.token_with(&digest(token)).is_some_and(|row| row.made.maker().is_some())),
         None => api.staff.open_session(token).is_some_and(|session| matches!(session.of, SessionOf::Person(..))),
     });
-    // Only operator tools and nodes ask a follower for its own view.
+    // Only operator tools and nodes request a follower's local view.
     let listeners = if is_staff || request.headers().contains_key(TO_LEADER) {
         [Door::Operator, Door::Metrics, Door::Public, Door::Sp]
     } else {
@@ -67,7 +67,10 @@ pub(super) fn listener_for(api: &ApiParts, request: &Request) -> Door {
     let method = if request.method() == Method::HEAD { "GET" } else { request.method().as_str() };
     // With a wrong method, any operation of the path will do: its listener answers 405.
     let operation = operations.iter().find(|operation| operation.method == method).or(operations.first());
-    listeners.into_iter().find(|door| operation.is_some_and(|found| found.stands_at(*door))).unwrap_or(Door::Public)
+    listeners
+        .into_iter()
+        .find(|listener| operation.is_some_and(|found| found.is_served_at(*listener)))
+        .unwrap_or(Door::Public)
 }
 
 /// Finds the operation as the router does: a literal path segment wins over a placeholder.

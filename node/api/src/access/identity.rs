@@ -1,4 +1,4 @@
-//! Authentication: from the headers of a request to its caller.
+//! Authentication: determines the caller from a request's headers and client certificate.
 
 use axum::http::HeaderMap;
 use axum::http::header::AUTHORIZATION;
@@ -16,14 +16,14 @@ use mpss_runtime::NodeName;
 use mpss_runtime::real::handshake::Client;
 use mpss_secrets::staff_keys::{digest, is_token, issuer_of};
 
-use super::{Door, SESSION, Visitor, development};
+use super::{AccessCheck, Door, SESSION, development};
 use crate::api_request::ApiRequest;
 use crate::api_state::ApiParts;
 
-/// The header in which staff give their reason, in UTF-8.
+/// The header in which staff give a reason for the audit log, in UTF-8.
 const REASON: &str = "mpss-reason";
-/// The use of a token is recorded once in this time, in ms.
-const USE_MS: u64 = 3_600_000;
+/// The minimum interval between two recorded uses of a token, in ms.
+const TOKEN_USE_INTERVAL_MS: u64 = 3_600_000;
 const INVALID: EdgeCode = EdgeCode::CredentialInvalid;
 
 pub(super) fn bearer(headers: &HeaderMap) -> Option<&str> {
@@ -31,7 +31,7 @@ pub(super) fn bearer(headers: &HeaderMap) -> Option<&str> {
     scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
 }
 
-/// A subscriber's session, from either header.
+/// Returns the subscriber's session token from `mpss-session` or `Authorization`.
 fn session(headers: &HeaderMap) -> Option<&str> {
     headers
         .get(SESSION)
@@ -39,14 +39,15 @@ fn session(headers: &HeaderMap) -> Option<&str> {
         .or_else(|| bearer(headers).filter(|token| !is_token(token) && built_in::actor_of(token).is_none()))
 }
 
-impl Visitor<'_> {
-    /// The caller, and its session renewed. A credential is good at the door of its kind alone.
+impl AccessCheck<'_> {
+    /// Returns the caller and its renewed session token, if any. A credential is valid only at the listener of its
+    /// caller type.
     pub(super) async fn identify(&self) -> Result<(Caller, Option<String>), Problem> {
         if let Some(known) = self.parts.extensions.get::<Caller>() {
             return Ok((known.clone(), None));
         }
-        let (headers, door) = (&self.parts.headers, self.door);
-        if matches!(door, Some(Door::Public | Door::Forwarded)) && self.operation.is_open_to(Outsider::Subscriber) {
+        let (headers, listener) = (&self.parts.headers, self.listener);
+        if matches!(listener, Some(Door::Public | Door::Forwarded)) && self.operation.is_open_to(Outsider::Subscriber) {
             if let Some(number) = headers.get(FORWARDED_FOR_HEADER).filter(|_| self.forwarder().is_some()) {
                 let msisdn = field::msisdn(FORWARDED_FOR_HEADER, number.to_str().unwrap_or_default())?;
                 return Ok((Caller::new(Who::Subscriber(msisdn), Proof::Certificate), None));
@@ -56,7 +57,7 @@ impl Visitor<'_> {
                 return Ok((Caller::new(Who::Subscriber(msisdn), Proof::Session), renewed));
             }
         }
-        let (rights, renewed) = match (door, bearer(headers)) {
+        let (rights, renewed) = match (listener, bearer(headers)) {
             (Some(Door::Public | Door::Operator | Door::Metrics), Some(token))
                 if built_in::actor_of(token).is_some() =>
             {
@@ -65,7 +66,7 @@ impl Visitor<'_> {
             (Some(Door::Public | Door::Operator | Door::Metrics), Some(token)) if is_token(token) => {
                 (self.token(Some(token)).await?, None)
             }
-            (Some(Door::Operator | Door::Metrics), Some(token)) => self.person(token).await?,
+            (Some(Door::Operator | Door::Metrics), Some(token)) => self.staff_user(token).await?,
             (Some(Door::Public), _) if self.client().is_some() => (self.token(None).await?, None),
             _ => return Ok((Caller::ANYBODY, None)),
         };
@@ -75,9 +76,9 @@ impl Visitor<'_> {
         Ok((Caller::new(Who::Staff(Box::new(rights), reason.unwrap_or_default()), proof), renewed))
     }
 
-    /// The province that has forwarded the request, by its certificate. Development mode needs no TLS, and then takes the header.
+    /// Returns the forwarding province, from its certificate. In development mode without TLS, the header is trusted.
     pub(super) fn forwarder(&self) -> Option<ProvinceId> {
-        if self.door != Some(Door::Forwarded) {
+        if self.listener != Some(Door::Forwarded) {
             return None;
         }
         match self.parts.extensions.get::<NodeName>() {
@@ -89,45 +90,46 @@ impl Visitor<'_> {
         }
     }
 
-    /// The permissions of a built-in user or channel. Their tokens are valid in development mode only.
+    /// Returns the permissions of a built-in user or channel. Their tokens are valid in development mode only.
     async fn built_in(&self, token: &str) -> Result<Rights, Problem> {
         let (actor, now) = (development::actor(self.api, token).ok_or(INVALID)?, self.api.wall());
         if !self.api.context.replica.read(built_in::is_provisioned) {
             return Err(Problem::detailed(EdgeCode::Unavailable, "the built-in users do not exist yet"));
         }
-        let look = |state: &State| {
+        let read = |state: &State| {
             let rights = state.rights_of(actor, now.max(state.now()))?;
             let used_at = state.token(rights.name).filter(|_| rights.channel.is_some()).map(|row| row.used_at);
-            (rights.channel.is_some() == (self.door == Some(Door::Public))).then_some((rights, used_at))
+            (rights.channel.is_some() == (self.listener == Some(Door::Public))).then_some((rights, used_at))
         };
-        let (rights, used_at) = self.look_up(look).await?;
-        if used_at.is_some_and(|used_at| now.ms_since(used_at) > USE_MS) {
+        let (rights, used_at) = self.read_credential(read).await?;
+        if used_at.is_some_and(|used_at| now.ms_since(used_at) > TOKEN_USE_INTERVAL_MS) {
             self.api.staff.note_use(rights.name);
         }
         Ok(rights)
     }
 
-    /// Linearizable, so that a credential ends at every node at once. The group and its metrics are needed most when there
-    /// is no quorum, so for those the replica's own state is enough.
-    async fn look_up<R>(&self, look: impl Fn(&State) -> Option<R>) -> Result<R, Problem> {
+    /// Looks up a credential with a linearizable read, so that a revocation takes effect on all nodes at once. Cluster
+    /// status and metrics use a local read, because they are needed most when there is no quorum.
+    async fn read_credential<R>(&self, read: impl Fn(&State) -> Option<R>) -> Result<R, Problem> {
         let replica = &self.api.context.replica;
-        match replica.read(&look) {
+        match replica.read(&read) {
             Some(found) if matches!(self.operation.acts, [Act::GroupLook | Act::MetricsRead]) => return Ok(found),
             Some(_) => {}
-            // Most likely a stranger, who must not cost a round trip beyond the rate of strangers.
-            None => self.within_rate(&Caller::ANYBODY)?,
+            // The credential is probably invalid, so the anonymous rate limit applies before the Raft round trip.
+            None => self.check_rate(&Caller::ANYBODY)?,
         }
-        replica.read_linearizable(look).await.map_err(RequestError::from)?.ok_or_else(|| INVALID.into())
+        replica.read_linearizable(read).await.map_err(RequestError::from)?.ok_or_else(|| INVALID.into())
     }
 
     fn client(&self) -> Option<&Client> {
         self.parts.extensions.get()
     }
 
-    /// The rights of a token; without one, of the channel that the certificate names. Setting a channel anew ends both.
+    /// Returns the permissions of a token or, without one, of the channel named by the client certificate. Issuing a
+    /// new channel token invalidates the old token and older certificates.
     async fn token(&self, token: Option<&str>) -> Result<Rights, Problem> {
         let (digest, now, address) = (token.map(digest), self.api.wall(), self.address());
-        let look = |state: &State| {
+        let read = |state: &State| {
             let token = match (&digest, self.client()) {
                 (Some(digest), _) => state.token_with(digest)?,
                 (None, Some(client)) => {
@@ -137,45 +139,45 @@ impl Visitor<'_> {
                 (None, None) => return None,
             };
             let mut networks = token.made.from.iter().filter_map(|network| network.parse::<IpNet>().ok());
-            let is_from =
+            let is_allowed_address =
                 token.made.from.is_empty() || networks.any(|network| address.is_some_and(|at| network.contains(&at)));
             let rights = state.rights_of(Actor::Token(token.made.name), now.max(state.now()))?;
-            let is_at_its_door = rights.channel.is_some() == (self.door == Some(Door::Public));
-            (is_from && is_at_its_door).then_some((rights, token.made.name, token.used_at))
+            let is_at_its_listener = rights.channel.is_some() == (self.listener == Some(Door::Public));
+            (is_allowed_address && is_at_its_listener).then_some((rights, token.made.name, token.used_at))
         };
-        let (rights, name, used_at) = self.look_up(look).await?;
-        if now.ms_since(used_at) > USE_MS {
+        let (rights, name, used_at) = self.read_credential(read).await?;
+        if now.ms_since(used_at) > TOKEN_USE_INTERVAL_MS {
             self.api.staff.note_use(name);
         }
         Ok(rights)
     }
 
-    async fn person(&self, token: &str) -> Result<(Rights, Option<String>), Problem> {
+    async fn staff_user(&self, token: &str) -> Result<(Rights, Option<String>), Problem> {
         let session = self.api.staff.open_session(token).ok_or(INVALID)?;
         let SessionOf::Person(name, begun) = &session.of else { return Err(INVALID.into()) };
-        let rights = self.look_up(|state| rights_in_session(state, name.parse().ok()?, *begun)).await?;
+        let rights = self.read_credential(|state| rights_in_session(state, name.parse().ok()?, *begun)).await?;
         Ok((rights, Some(self.api.staff.renew_session(session))))
     }
 
     async fn subscriber(&self, token: &str) -> Result<(Msisdn, Option<String>), Problem> {
         let (issuer, _) = issuer_of(token).ok_or(INVALID)?;
         if issuer != self.api.here() {
-            return self.visiting_subscriber(issuer, token).await;
+            return self.roaming_subscriber(issuer, token).await;
         }
         let session = self.api.staff.open_session(token).ok_or(INVALID)?;
         let SessionOf::Subscriber(msisdn, password) = session.of else { return Err(INVALID.into()) };
-        self.look_up(|state| (state.subscriber(msisdn)?.credential.version == password).then_some(())).await?;
+        self.read_credential(|state| (state.subscriber(msisdn)?.credential.version == password).then_some(())).await?;
         Ok((msisdn, Some(self.api.staff.renew_session(session))))
     }
 
-    /// Asks the province that issued a session, and believes it about its own subscribers alone.
-    async fn visiting_subscriber(&self, issuer: ProvinceId, token: &str) -> Result<(Msisdn, Option<String>), Problem> {
-        // A stranger must not spend this province's rate at the other.
+    /// Validates a session at the province that issued it, which is trusted only about its own subscribers.
+    async fn roaming_subscriber(&self, issuer: ProvinceId, token: &str) -> Result<(Msisdn, Option<String>), Problem> {
+        // Limit the caller first, so that an anonymous one cannot exhaust this province's rate limit at the issuer.
         let channel = bearer(&self.parts.headers).filter(|token| is_token(token));
         if channel.is_some() || self.client().is_some() {
-            self.within_rate_of(&self.token(channel).await?)?;
+            self.check_rate_of(&self.token(channel).await?)?;
         } else {
-            self.within_rate(&Caller::ANYBODY)?;
+            self.check_rate(&Caller::ANYBODY)?;
         }
         let headers = vec![(SESSION.to_string(), token.to_owned())];
         let call = PeerCall {
@@ -189,8 +191,8 @@ impl Visitor<'_> {
         if matches!(reply.status, 429 | 500..) {
             return Err(Problem::detailed(EdgeCode::Unavailable, "the home province cannot confirm the session now"));
         }
-        let said: serde_json::Value = serde_json::from_slice(&reply.body).unwrap_or_default();
-        match said["msisdn"].as_str().and_then(|number| number.parse().ok()) {
+        let body: serde_json::Value = serde_json::from_slice(&reply.body).unwrap_or_default();
+        match body["msisdn"].as_str().and_then(|number| number.parse().ok()) {
             Some(msisdn) if self.api.is_home(issuer, msisdn) => {
                 Ok((msisdn, reply.header(SESSION.as_str()).map(str::to_owned)))
             }
@@ -204,14 +206,14 @@ impl ApiParts {
         self.belonging(msisdn).is_ok_and(|belonging| belonging.is_some_and(|belonging| belonging.home == province))
     }
 
-    /// The header by which another province learns the caller of a request that is passed on.
+    /// Returns the header that identifies the caller of a forwarded request, if it is a subscriber.
     ///
     /// # Errors
-    /// For staff, whose rights end at the border of their province.
+    /// [`EdgeCode::NotYourProvince`] for staff, whose permissions are valid only in their own province.
     pub(crate) fn caller_header(&self, call: &ApiRequest, to: ProvinceId) -> Result<Option<(String, String)>, Problem> {
         Ok(match &call.caller.who {
-            Who::Staff(rights, _) if rights.channel.is_none() => return Err(not_here(to)),
-            // The home vouches without giving the session away.
+            Who::Staff(rights, _) if rights.channel.is_none() => return Err(wrong_province(to)),
+            // The home province asserts the number instead of disclosing the session token.
             Who::Subscriber(msisdn) => match session(call.headers()).filter(|_| !self.is_home(self.here(), *msisdn)) {
                 Some(token) => Some((SESSION.to_string(), token.to_owned())),
                 None => Some((FORWARDED_FOR_HEADER.to_owned(), msisdn.to_string())),
@@ -221,9 +223,9 @@ impl ApiParts {
     }
 }
 
-pub(super) fn not_here(there: ProvinceId) -> Problem {
+pub(super) fn wrong_province(owner: ProvinceId) -> Problem {
     Problem::detailed(
         EdgeCode::NotYourProvince,
-        format!("this belongs to province {there}; ask there, with a credential of theirs"),
+        format!("this belongs to province {owner}; ask there, with a credential of theirs"),
     )
 }

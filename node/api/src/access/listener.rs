@@ -1,18 +1,19 @@
 //! The listeners of the public API.
 
-/// A listener, by the callers it is for.
+/// A listener of the API. Each caller type has its own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Door {
     /// Subscribers and channels.
     Public,
-    /// SPs and other partners, and gates.
+    /// SPs, other partners and ticket gates.
     Sp,
     /// Staff and scripts.
     Operator,
     /// Monitoring.
     Metrics,
-    /// Requests that another province passes on.
+    /// Requests forwarded by another province.
     Forwarded,
-    /// The only listener of development mode. It treats each request as the listener of the caller's type would.
+    /// The only listener in development mode. It handles each request as the production listener of its caller type
+    /// would.
     Development,
 }

@@ -1,11 +1,11 @@
-//! Access control, before any handler and before a body is read.
+//! Access control middleware. The checks run before the handler and before the body is read.
 //!
 //! ```text
 //!  listener ─▶ authenticate ─▶ rate limit ─▶ permission ─▶ ownership ─▶ audit ─┬─▶ handler ─┬─▶ mask
 //!    404           401            429           403           404              └─▶ forward ─┘
 //! ```
 //!
-//! The rights to a change are checked a second time by the state machine, in the entry that makes it.
+//! The state machine checks the permission for a write again when it applies the command.
 
 use std::net::IpAddr;
 
@@ -46,35 +46,36 @@ pub use listener::Door;
 use operations::Operation;
 pub(super) use operations::{Route, route};
 
-/// In a request: a subscriber's session, beside a channel's token. In an answer: the session, renewed.
+/// The session header. A channel sends a subscriber's session in it; a response carries the renewed session.
 pub(super) const SESSION: HeaderName = HeaderName::from_static("mpss-session");
 
-/// One request at a door.
-struct Visitor<'a> {
+/// The state of the access checks for one request.
+struct AccessCheck<'a> {
     api: &'a ApiState,
-    /// `None` for a page of this node, which has proved its caller.
-    door: Option<Door>,
+    /// `None` for an in-process request from the portal, which has already authenticated the caller.
+    listener: Option<Door>,
     operation: &'a Operation,
     route: &'a str,
     parts: Parts,
 }
 
-/// The layer of a door.
+/// Applies access control to a request and adds the security headers to its response.
 pub(super) async fn admit(
-    State((api, door)): State<(ApiState, Option<Door>)>,
+    State((api, listener)): State<(ApiState, Option<Door>)>,
     request: Request,
     next: Next,
 ) -> Response {
-    let door = if door == Some(Door::Development) { Some(development::listener_for(&api, &request)) } else { door };
-    let mut response = Box::pin(pass(&api, door, request, next)).await.into_response();
-    if response.status() == StatusCode::UNAUTHORIZED && door != Some(Door::Sp) {
+    let listener =
+        if listener == Some(Door::Development) { Some(development::listener_for(&api, &request)) } else { listener };
+    let mut response = Box::pin(handle(&api, listener, request, next)).await.into_response();
+    if response.status() == StatusCode::UNAUTHORIZED && listener != Some(Door::Sp) {
         response.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
     }
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     with_browser_headers(response).await
 }
 
-/// Tells browsers to keep to TLS, to show no answer in a frame, and to leave off the XSS filter that old ones have.
+/// Adds headers that make browsers require TLS, refuse to frame the response and disable their legacy XSS filter.
 pub async fn with_browser_headers(mut response: Response) -> Response {
     let headers = [(STRICT_TRANSPORT_SECURITY, "max-age=31536000"), (X_FRAME_OPTIONS, "DENY"), (X_XSS_PROTECTION, "0")];
     for (name, value) in headers {
@@ -83,34 +84,36 @@ pub async fn with_browser_headers(mut response: Response) -> Response {
     response
 }
 
-async fn pass(api: &ApiState, door: Option<Door>, request: Request, next: Next) -> Answer {
+async fn handle(api: &ApiState, listener: Option<Door>, request: Request, next: Next) -> Answer {
     let (mut parts, body) = request.into_parts();
     let replica = parts.extensions.get::<NodeName>().map(|node| node.number);
-    let replica = replica.or_else(|| development::node(api, &parts.headers)).filter(|_| door != Some(Door::Forwarded));
+    let replica =
+        replica.or_else(|| development::node(api, &parts.headers)).filter(|_| listener != Some(Door::Forwarded));
     let route = parts.extensions.get::<MatchedPath>().and_then(|path| ROUTES.operations.get_key_value(path.as_str()));
     let (route, operations) = route.ok_or(EdgeCode::UnknownRoute)?;
-    let is_here = |operation: &&Operation| replica.is_some() || door.is_none_or(|door| operation.stands_at(door));
+    let is_served =
+        |operation: &&Operation| replica.is_some() || listener.is_none_or(|listener| operation.is_served_at(listener));
     let method = if parts.method == Method::HEAD { "GET" } else { parts.method.as_str() };
     let operation = match operations.iter().find(|operation| operation.method == method) {
-        None if operations.iter().any(|other| is_here(&other)) => return Err(EdgeCode::MethodNotAllowed.into()),
-        found => found.filter(is_here).ok_or(EdgeCode::UnknownRoute)?,
+        None if operations.iter().any(|other| is_served(&other)) => return Err(EdgeCode::MethodNotAllowed.into()),
+        found => found.filter(is_served).ok_or(EdgeCode::UnknownRoute)?,
     };
     if let Some(number) = replica {
         parts.extensions.insert(Caller::new(Who::Replica(number), Proof::Certificate));
-    } else if door != Some(Door::Forwarded) {
-        refuse_headers_of_nodes(&parts, door)?;
+    } else if listener != Some(Door::Forwarded) {
+        reject_internal_headers(&parts, listener)?;
     }
 
-    let mut visitor = Visitor { api, door, operation, route, parts };
-    let (caller, session) = visitor.admitted().await?;
-    let is_masked = operation.is_masked_for(&caller, door);
+    let mut check = AccessCheck { api, listener, operation, route, parts };
+    let (caller, session) = check.authorize().await?;
+    let is_masked = operation.is_masked_for(&caller, listener);
     let is_staff = caller.rights().is_some();
-    visitor.parts.extensions.insert(caller);
+    check.parts.extensions.insert(caller);
     if let Some(credential) = operation.credential {
-        visitor.parts.extensions.insert(credential);
+        check.parts.extensions.insert(credential);
     }
-    let owner = visitor.remote_owner().await;
-    let request = Request::from_parts(visitor.parts, body);
+    let owner = check.remote_owner().await;
+    let request = Request::from_parts(check.parts, body);
     let mut response = match owner {
         Ok(None) => next.run(request).await,
         Ok(Some(province)) => Box::pin(forward(api, request, province)).await.into_response(),
@@ -132,38 +135,38 @@ async fn forward(api: &ApiState, request: Request, province: ProvinceId) -> Answ
     api.forward(&request, province).await
 }
 
-fn refuse_headers_of_nodes(parts: &Parts, door: Option<Door>) -> Result<(), Problem> {
-    let is_of_nodes = |name: &&HeaderName| {
-        // Staff may ask a follower for its own view.
-        let stays = **name == TO_LEADER && matches!(door, Some(Door::Public | Door::Sp));
-        stays || name.as_str().starts_with(FORWARDED_HEADER) || **name == crate::rails::former_home::FORMER_HOME
+fn reject_internal_headers(parts: &Parts, listener: Option<Door>) -> Result<(), Problem> {
+    let is_internal = |name: &&HeaderName| {
+        // Staff may read a follower's local view.
+        let is_to_leader = **name == TO_LEADER && matches!(listener, Some(Door::Public | Door::Sp));
+        is_to_leader || name.as_str().starts_with(FORWARDED_HEADER) || **name == crate::rails::former_home::FORMER_HOME
     };
-    match parts.headers.keys().find(is_of_nodes) {
+    match parts.headers.keys().find(is_internal) {
         Some(name) => Err(Problem::field(EdgeCode::InvalidValue, name.to_string(), "only nodes send this header")),
         None => Ok(()),
     }
 }
 
-impl Visitor<'_> {
-    /// The caller, and its session renewed.
-    async fn admitted(&mut self) -> Result<(Caller, Option<String>), Problem> {
+impl AccessCheck<'_> {
+    /// Authenticates and authorizes the request. Returns the caller and its renewed session token, if any.
+    async fn authorize(&mut self) -> Result<(Caller, Option<String>), Problem> {
         let act = self.operation.acts[0];
         let is_local_monitor = act == Act::MetricsRead && self.api.context.settings.listen.metrics.ip().is_loopback();
-        // A partner's signature covers the body, so it is checked when that has come.
+        // A partner's signature covers the body, so it is verified after the body has been read.
         if is_local_monitor || matches!(act, Act::HealthRead | Act::PartnerCall) {
             return Ok((Caller::ANYBODY, None));
         }
         let (caller, session) = match self.identify().await {
             Ok(found) => found,
             Err(problem) => {
-                self.within_rate(&Caller::ANYBODY)?;
-                return Err(self.refused(&Caller::ANYBODY, problem));
+                self.check_rate(&Caller::ANYBODY)?;
+                return Err(self.audit_refusal(&Caller::ANYBODY, problem));
             }
         };
-        self.within_rate(&caller)?;
+        self.check_rate(&caller)?;
         self.bucket(&caller).map(|bucket| self.parts.extensions.insert(bucket));
-        self.permit(&caller).map_err(|problem| self.refused(&caller, problem))?;
-        let row = self.own_row(&caller).await.map_err(|problem| self.refused(&caller, problem))?;
+        self.check_permission(&caller).map_err(|problem| self.audit_refusal(&caller, problem))?;
+        let row = self.check_ownership(&caller).await.map_err(|problem| self.audit_refusal(&caller, problem))?;
         if caller.rights().is_some() && act.is_recorded_look() {
             let mut note = Note { customer: row.customer, ..self.note(&caller) };
             note.about.extend(row.id);
@@ -172,25 +175,25 @@ impl Visitor<'_> {
         Ok((caller, session))
     }
 
-    fn permit(&self, caller: &Caller) -> Result<(), Problem> {
+    fn check_permission(&self, caller: &Caller) -> Result<(), Problem> {
         let operation = self.operation;
-        let may = match &caller.who {
+        let is_permitted = match &caller.who {
             _ if operation.is_open_to(Outsider::Nobody) => true,
-            // The state machine refuses a token's decision, and says when it is the maker's.
+            // The state machine refuses a decision made with a token, and reports self-approval more precisely.
             Who::Staff(rights, _) if operation.acts == [Act::ActDecide] => rights.channel.is_none(),
             Who::Staff(rights, _) => operation.acts.iter().any(|act| rights.may_begin(*act)),
             Who::Subscriber(_) => operation.is_open_to(Outsider::Subscriber),
             Who::Replica(_) => operation.is_open_to(Outsider::Replica),
             _ => return Err(EdgeCode::CredentialNeeded.into()),
         };
-        let why = || format!("this is {}; `mpss acts` says who may", operation.acts[0].rule().name);
-        if may { Ok(()) } else { Err(Problem::refused(Refusal::NotPermitted).because(why())) }
+        let detail = || format!("this is {}; `mpss acts` says who may", operation.acts[0].rule().name);
+        if is_permitted { Ok(()) } else { Err(Problem::refused(Refusal::NotPermitted).because(detail())) }
     }
 
-    /// Has the refusal of staff, or of somebody who claims to be, put into the audit log.
-    fn refused(&self, caller: &Caller, problem: Problem) -> Problem {
-        let claims = self.door == Some(Door::Operator) && self.parts.headers.contains_key(AUTHORIZATION);
-        if matches!(problem.status(), 401..=404) && (claims || caller.rights().is_some()) {
+    /// Writes the refusal to the audit log if the caller is staff or presented a credential at the operator listener.
+    fn audit_refusal(&self, caller: &Caller, problem: Problem) -> Problem {
+        let claims_staff = self.listener == Some(Door::Operator) && self.parts.headers.contains_key(AUTHORIZATION);
+        if matches!(problem.status(), 401..=404) && (claims_staff || caller.rights().is_some()) {
             let mut note = Note { refused: Some(problem.code().to_owned()), ..self.note(caller) };
             note.about.extend(self.address().map(|address| address.to_string()));
             self.api.staff.note_refusal(note);

@@ -122,12 +122,12 @@ impl Route {
 /// and the handler reports it.
 type FindOwner = fn(&ApiParts, &str) -> Result<Option<ProvinceId>, Problem>;
 
-/// An operation as a door sees it.
+/// The access rules of one endpoint.
 #[derive(Debug)]
 pub(crate) struct Operation {
     pub(super) method: &'static str,
     pub(super) id: String,
-    /// At least one.
+    /// The permissions, of which the caller needs one. Never empty.
     pub(super) acts: &'static [Act],
     /// The signature that a partner must present; `None` for other callers.
     pub(super) credential: Option<Credential>,
@@ -136,7 +136,7 @@ pub(crate) struct Operation {
     pub(super) owner: Option<FindOwner>,
 }
 
-/// Operations by the template of their path.
+/// Operations by path template.
 pub(crate) type Operations = BTreeMap<String, Vec<Operation>>;
 
 impl Operation {
@@ -144,39 +144,40 @@ impl Operation {
         self.acts.iter().any(|act| act.rule().outsiders.contains(&outsider))
     }
 
-    pub(super) fn stands_at(&self, door: Door) -> bool {
-        match (self.acts[0], door) {
-            (_, Door::Forwarded) => self.stands_at(Door::Public) || self.stands_at(Door::Sp),
+    pub(super) fn is_served_at(&self, listener: Door) -> bool {
+        match (self.acts[0], listener) {
+            (_, Door::Forwarded) => self.is_served_at(Door::Public) || self.is_served_at(Door::Sp),
             (HealthRead, _) | (_, Door::Development) => true,
-            (DocsRead, _) => door != Door::Metrics,
-            (PartnerCall | TicketCheck, _) => door == Door::Sp,
-            (MetricsRead, _) => door == Door::Metrics,
-            (SignIn | PersonRecover | CaInstall | SecretRotate, _) => door == Door::Operator,
+            (DocsRead, _) => listener != Door::Metrics,
+            (PartnerCall | TicketCheck, _) => listener == Door::Sp,
+            (MetricsRead, _) => listener == Door::Metrics,
+            (SignIn | PersonRecover | CaInstall | SecretRotate, _) => listener == Door::Operator,
             (act, Door::Operator) => !act.rule().begins.is_empty(),
-            (act, Door::Public) => act.rule().outsiders.iter().any(|open| *open != Outsider::Replica),
+            (act, Door::Public) => act.rule().outsiders.iter().any(|caller| *caller != Outsider::Replica),
             (_, Door::Sp | Door::Metrics) => false,
         }
     }
 
     fn describe(&self, described: &mut Described) {
-        let doors =
+        let listeners =
             [(Door::Public, "public"), (Door::Sp, "sp"), (Door::Operator, "operator"), (Door::Metrics, "metrics")];
-        let doors = doors.into_iter().filter(|(door, _)| self.stands_at(*door)).map(|(_, name)| name);
+        let listeners =
+            listeners.into_iter().filter(|(listener, _)| self.is_served_at(*listener)).map(|(_, name)| name);
         let extensions = described.extensions.get_or_insert_default();
         extensions.insert("x-mpss-act".to_owned(), self.acts.iter().map(|act| act.rule().name).collect());
-        extensions.insert("x-mpss-door".to_owned(), doors.collect());
+        extensions.insert("x-mpss-door".to_owned(), listeners.collect());
         let scheme = match self.credential {
             Some(Credential::Sp) => Some("sp_signature"),
             Some(_) => Some("shared_key"),
             None => (!self.is_open_to(Outsider::Nobody)).then_some("bearer"),
         };
         described.security = Some(scheme.into_iter().map(|name| SecurityRequirement::new(name, [""; 0])).collect());
-        // A change of terms answers with the terms that wait, and describes that itself.
+        // Endpoints that change accounting terms return the pending terms, and describe that response themselves.
         if self.acts.iter().any(|act| !act.rule().approves.is_empty() && *act != AgreementMake) {
-            let waits = ResponseBuilder::new()
-                .description("Waits for a second person; nothing has happened yet")
+            let pending = ResponseBuilder::new()
+                .description("Pending approval by a second user; nothing has changed yet")
                 .content("application/json", Content::new(Some(Ref::from_schema_name("ActTaken"))));
-            described.responses.responses.insert("202".to_owned(), waits.build().into());
+            described.responses.responses.insert("202".to_owned(), pending.build().into());
         }
     }
 }

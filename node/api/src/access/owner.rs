@@ -1,5 +1,5 @@
-//! Ownership of the row that a path names. For a subscriber, and for the people of an SP, somebody else's row and a row
-//! that does not exist get one answer.
+//! Ownership check of the record named in the path. Subscribers and an SP's staff get the same response for another's
+//! record as for one that does not exist.
 
 use std::fmt::Display;
 use std::str::FromStr;
@@ -17,19 +17,19 @@ use mpss_http::query::Query;
 use mpss_http::validation::field;
 use mpss_http::{EdgeCode, Problem};
 
-use super::Visitor;
+use super::AccessCheck;
 
-/// The row of a request.
+/// The record named by a request, and its owners.
 #[derive(Default)]
 pub(super) struct Row {
     pub(super) id: Option<String>,
     pub(super) customer: Option<Msisdn>,
     sp: Option<SpId>,
-    /// Of an order: the province in which the buyer was.
+    /// For an order, the province in which the buyer was located.
     location: Option<ProvinceId>,
     /// Another province owns the record, and checks ownership if the route forwards the request.
-    is_elsewhere: bool,
-    /// The answer where there is no such row; `None` when the path names none.
+    is_remote: bool,
+    /// The error for a missing record; `None` if the path names no record.
     missing: Option<Problem>,
 }
 
@@ -41,29 +41,31 @@ fn of_sp(sp: SpId) -> Row {
     Row { sp: Some(sp), ..Row::default() }
 }
 
-impl Visitor<'_> {
-    /// The row that the request names, when the caller may know of it.
-    pub(super) async fn own_row(&mut self, caller: &Caller) -> Result<Row, Problem> {
+impl AccessCheck<'_> {
+    /// Returns the record named by the request, if the caller may access it.
+    pub(super) async fn check_ownership(&mut self, caller: &Caller) -> Result<Row, Problem> {
         if self.operation.is_open_to(Outsider::Nobody) {
             return Ok(Row::default());
         }
         let row = self.row().await?;
-        // Such a change names its owner in the body: handler and state machine compare that.
+        // A write without a record in the path names its owner in the body, which the handler and the state machine
+        // check.
         let has_no_row = row.missing.is_none()
             && (is_change(&self.parts.method)
                 || self.operation.acts == [Act::ActLook]
                 || self.operation.id == "show_session");
         let is_own = match &caller.who {
             Who::Subscriber(msisdn) => {
-                // A province speaks for its own subscribers, and for visitors about the orders they placed there.
+                // A province may assert the identity of its own subscribers, and of roaming ones for orders placed
+                // there.
                 let may_vouch = |province| self.api.is_home(province, *msisdn) || row.location == Some(province);
-                let is_proved = caller.proof != Proof::Certificate || self.forwarder().is_some_and(may_vouch);
-                is_proved && (has_no_row || row.customer == Some(*msisdn))
+                let is_authenticated = caller.proof != Proof::Certificate || self.forwarder().is_some_and(may_vouch);
+                is_authenticated && (has_no_row || row.customer == Some(*msisdn))
             }
             Who::Staff(rights, _) if rights.sp.is_some() => has_no_row || row.sp == rights.sp,
             _ => true,
         };
-        if is_own || row.is_elsewhere && self.operation.owner.is_some() {
+        if is_own || row.is_remote && self.operation.owner.is_some() {
             Ok(row)
         } else {
             Err(row.missing.unwrap_or_else(|| Refusal::NotPermitted.into()))
@@ -134,7 +136,7 @@ impl Visitor<'_> {
     {
         let id: I = field::id("id", id)?;
         let row = if self.api.elsewhere(id.province()).is_some() {
-            Row { is_elsewhere: true, ..Row::default() }
+            Row { is_remote: true, ..Row::default() }
         } else {
             let found = self.api.context.replica.read_linearizable_about(id, |state| find(state, id)).await;
             found.map_err(RequestError::from)?.unwrap_or_default()

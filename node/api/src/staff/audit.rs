@@ -1,4 +1,4 @@
-//! Reading the audit log, and its checkpoints.
+//! Endpoints of the audit log and its checkpoints.
 
 use axum::extract::State;
 use mpss_core::request_error::RequestError;
@@ -19,14 +19,14 @@ use crate::access::{Route, route};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
-/// Records read for one page.
+/// The number of records read for one page.
 const PAGE: usize = 1_000;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
         route!(lines, AuditRead),
         route!(checkpoints, AuditExport),
-        route!(witness_anew, WitnessAnew),
+        route!(restart_witnessing, WitnessAnew),
         route!(signature, AuditRead),
     ]
 }
@@ -34,11 +34,11 @@ pub(super) fn routes() -> Vec<Route> {
 /// A page of the audit log.
 #[derive(Serialize, ToSchema)]
 struct AuditPage {
-    /// Each is one JSON object, as the text that is hashed.
+    /// The audit records. Each is a JSON object, as the exact text that is hashed.
     lines: Vec<String>,
-    /// Number of the last line read; the next page comes after it.
+    /// Number of the last record read. Pass it as `after` to get the next page.
     upto: u64,
-    /// Number of the newest line.
+    /// Number of the newest record.
     newest: u64,
 }
 
@@ -53,21 +53,21 @@ fn after(query: &Query) -> Result<u64, Problem> {
 
 /// Read the audit log.
 ///
-/// Reading it adds a line.
+/// The read is itself audited.
 #[utoipa::path(
     get, path = "/v1/audit", tag = "staff", operation_id = "read_audit",
     params(
-        ("after" = Option<u64>, Query, description = "Number of the last line known"),
-        ("msisdn" = Option<String>, Query, description = "Only lines about this subscriber", example = "18912345678"),
+        ("after" = Option<u64>, Query, description = "Return records after this number"),
+        ("msisdn" = Option<String>, Query, description = "Only records about this subscriber", example = "18912345678"),
     ),
-    responses((status = 200, description = "Of the next thousand lines", body = AuditPage)),
+    responses((status = 200, description = "The matching records among the next thousand", body = AuditPage)),
 )]
 async fn lines(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (_, query) = (call.staff()?, call.query(&["after", "msisdn"])?);
     let (after, msisdn) = (after(&query)?, query.get("msisdn").map(|text| field::msisdn("msisdn", text)).transpose()?);
-    let look =
+    let read =
         |state: &mpss_domain::State| (state.audit_tree().size(), msisdn.map(|msisdn| state.audit_name_of(msisdn)));
-    let (newest, wanted) = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
+    let (newest, wanted) = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
     let records = streams::read(&api.context, LINES, after, PAGE, newest).await?;
     let upto = after + records.len() as u64;
     let lines = records.into_iter().filter_map(|record| match record.body {
@@ -77,24 +77,24 @@ async fn lines(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     Ok(response::found(&AuditPage { lines: lines.collect(), upto, newest: newest.max(upto) }))
 }
 
-/// A signed head of the audit log.
+/// A signed tree head of the audit log.
 #[derive(Serialize, ToSchema)]
 struct AuditCheckpoint {
-    /// Its number, from 1 on.
+    /// The checkpoint's sequence number, starting at 1.
     number: u64,
-    /// The time at which it was recorded.
+    /// The time at which the checkpoint was recorded.
     at: String,
     /// A signed note (c2sp.org/tlog-checkpoint), with the cosignatures of witnesses.
     note: String,
-    /// Verifier keys of its signatures.
+    /// The verifier keys of the note's signatures.
     keys: Vec<String>,
 }
 
 /// Read the checkpoints of the audit log.
 #[utoipa::path(
     get, path = "/v1/audit-checkpoints", tag = "staff", operation_id = "read_audit_checkpoints",
-    params(("after" = Option<u64>, Query, description = "Number of the last checkpoint known")),
-    responses((status = 200, description = "The next thousand", body = Vec<AuditCheckpoint>)),
+    params(("after" = Option<u64>, Query, description = "Return checkpoints after this number")),
+    responses((status = 200, description = "Up to a thousand checkpoints", body = Vec<AuditCheckpoint>)),
 )]
 async fn checkpoints(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (_, after) = (call.staff()?, after(&call.query(&["after"])?)?);
@@ -111,35 +111,38 @@ async fn checkpoints(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     Ok(response::found(&all.collect::<Vec<_>>()))
 }
 
-/// Witness the audit log of another province anew.
+/// Restart witnessing another province's audit log.
 ///
-/// For one that was restored from a backup: its next history is taken, whatever was witnessed before.
+/// Use this after that province was restored from a backup. Its next checkpoint is accepted even if it conflicts with
+/// those witnessed before.
 #[utoipa::path(
     post, path = "/v1/witnessed/{id}/restart", tag = "staff", operation_id = "witness_anew",
     params(("id" = String, Path, description = "The province", example = "51")), responses(),
 )]
-async fn witness_anew(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn restart_witnessing(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (_, key, ()) = (call.staff()?, call.key()?, call.no_body()?);
-    let ask = WitnessAnew { province: field::province("id", call.param("id"))? };
-    super::act(&api, call.request(key, &ask), Verb::WitnessAnew(ask), None).await
+    let command = WitnessAnew { province: field::province("id", call.param("id"))? };
+    super::act(&api, call.request(key, &command), Verb::WitnessAnew(command), None).await
 }
 
-/// Evidence that another province has asked for a debit; a third party verifies it by the national root alone.
+/// Evidence that another province requested a debit. A third party needs only the national root certificate to verify
+/// it.
 #[derive(Serialize, ToSchema)]
 struct DebitEvidence {
-    /// The signed text (RFC 9421). Its line `mpss-order` has payment, order, payer and fen.
+    /// The signature base (RFC 9421). Its `mpss-order` line contains the payment, the order, the payer and the amount
+    /// in fen.
     signature_base: String,
     /// The Ed25519 signature, in hex.
     signature: String,
-    /// The certificates of the key and of the province's CA, as base64 of DER.
+    /// The certificates of the signing key and of the province's CA, as base64-encoded DER.
     certificates: Vec<String>,
 }
 
-/// Get the serving province's signature of a debit, at the payer's home.
+/// Get the serving province's signature of a debit from the payer's home province.
 #[utoipa::path(
     get, path = "/v1/payments/{id}/signature", tag = "staff", operation_id = "show_payment_signature",
     params(("id" = String, Path, description = "The payment", example = "P20260101120000000-51-00001")),
-    responses((status = 200, description = "Kept as long as the journal", body = DebitEvidence)),
+    responses((status = 200, description = "The signature, which is retained as long as the journal", body = DebitEvidence)),
 )]
 async fn signature(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (_, id, _): (_, PaymentId, _) = (call.staff()?, call.id()?, call.query(&[])?);

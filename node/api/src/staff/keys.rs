@@ -1,4 +1,4 @@
-//! Keys and certificates of the node that is asked, for `mpss keys`, `mpss ca` and `mpss join`.
+//! Keys and certificates of the receiving node, for `mpss keys`, `mpss ca` and `mpss join`.
 
 use std::collections::BTreeMap;
 
@@ -17,30 +17,30 @@ use crate::access::{Route, route};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
-/// Values that one request seals anew at most.
+/// The maximum number of values that one request re-encrypts.
 const PAGE: usize = 5_000;
-/// Values in one command.
-const AT_ONCE: usize = 200;
+/// The maximum number of values in one command.
+const VALUES_PER_COMMAND: usize = 200;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![route!(show, GroupLook), route!(install, CaInstall), route!(reseal, SecretRotate)]
 }
 
-/// The keys of one node, without their secrets.
+/// The certificates and key versions of one node. Contains no secrets.
 #[derive(Serialize, ToSchema)]
 struct NodeKeys {
-    /// Its certificate, the province's CA, the root and the revocation list, in PEM; empty without TLS.
+    /// The node's certificate, the province's CA, the root CA and the revocation list, in PEM. Empty without TLS.
     certificates: String,
-    /// By name.
+    /// Key versions by key name.
     keys: BTreeMap<String, KeyVersions>,
 }
 
 /// The versions of one key.
 #[derive(Serialize, ToSchema)]
 struct KeyVersions {
-    /// The version that signs or seals.
+    /// The active version, which signs or encrypts.
     in_use: String,
-    /// Fingerprints by version.
+    /// Key fingerprints by version.
     versions: BTreeMap<String, String>,
 }
 
@@ -49,9 +49,9 @@ impl NodeKeys {
         let settings = &api.context.settings;
         let older =
             [("password", &settings.password.peppers, 0), ("seal", &settings.seal.keys, settings.seal.give_out)];
-        let older = older.into_iter().filter_map(|(name, keys, given_out)| {
+        let older = older.into_iter().filter_map(|(name, keys, active)| {
             let highest = keys.keys().filter_map(|version| version.parse().ok()).max()?;
-            Some((name, keys, if given_out == 0 { highest } else { given_out }.to_string()))
+            Some((name, keys, if active == 0 { highest } else { active }.to_string()))
         });
         let all =
             settings.key_versions.iter().map(|(name, all)| (name.as_str(), &all.keys, all.in_use.clone())).chain(older);
@@ -70,58 +70,58 @@ impl NodeKeys {
 /// Get the key versions and certificates of this node.
 #[utoipa::path(
     get, path = "/v1/cluster/keys", tag = "operation", operation_id = "show_node_keys",
-    responses((status = 200, description = "Those in force", body = NodeKeys)),
+    responses((status = 200, description = "The active keys and certificates", body = NodeKeys)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
     Ok(response::found(&NodeKeys::of(&api)))
 }
 
-/// The root's answer.
+/// A request to install a certificate chain issued by the root CA.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct InstallCa {
-    /// The text of a file such as `44.answer`.
+    /// The chain in PEM, as written by `mpss ca`.
     #[schema(example = "-----BEGIN CERTIFICATE-----")]
     answer: String,
-    /// The CA's key that it is for, if that is a new one.
+    /// The private key of the province's CA, if the chain is for a new key.
     #[schema(format = Password)]
     key: Option<String>,
 }
 
-/// Put the root's answer in force at this node.
+/// Install a CA certificate chain on this node.
 #[utoipa::path(
     put, path = "/v1/cluster/ca", tag = "operation", operation_id = "install_ca", request_body = InstallCa,
-    responses((status = 200, description = "Written and in force", body = NodeKeys)),
+    responses((status = 200, description = "The chain is stored and active", body = NodeKeys)),
 )]
 async fn install(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.key()?;
-    let (ask, refused) =
-        (call.json::<InstallCa>()?, |why: String| Problem::detailed(EdgeCode::ClusterChangeRefused, why));
+    let (body, refused) =
+        (call.json::<InstallCa>()?, |detail: String| Problem::detailed(EdgeCode::ClusterChangeRefused, detail));
     let own = api.context.certificates.clone().ok_or_else(|| refused("tls.dir is empty".to_owned()))?;
-    let digest = hex::encode(mpss_secrets::staff_keys::digest(&ask.answer));
+    let digest = hex::encode(mpss_secrets::staff_keys::digest(&body.answer));
     api.note_request(&call, Act::CaInstall, format!("node:{} answer:{digest}", api.context.number), None).await?;
-    api.context.on_thread("ca", move || own.install(&ask.answer, ask.key.as_deref())).await?.map_err(refused)?;
+    api.context.on_thread("ca", move || own.install(&body.answer, body.key.as_deref())).await?.map_err(refused)?;
     Ok(response::found(&NodeKeys::of(&api)))
 }
 
-/// The result of one request.
+/// The result of one re-encryption request.
 #[derive(Default, Serialize, ToSchema)]
 struct Resealed {
-    /// Values looked at; all of them, at one moment, when none was sealed anew.
+    /// Number of values examined. If none was re-encrypted, this covers all values at one point in time.
     seen: usize,
-    /// Those that had another version.
+    /// Number of values that were re-encrypted because they had another key version.
     resealed: usize,
-    /// Those that no version opens.
+    /// Number of values that no key version can decrypt.
     unreadable: usize,
-    /// Keys of SPs that wait for their second person, and are not among the values yet.
+    /// Number of SP keys that await approval and are not in the vault yet.
     waiting: usize,
 }
 
-/// Seal the next values of the vault anew, with the version in use.
+/// Re-encrypt the next batch of vault values with the active key.
 #[utoipa::path(
     post, path = "/v1/cluster/reseal", tag = "operation", operation_id = "reseal_vault",
-    responses((status = 200, description = "Done", body = Resealed)),
+    responses((status = 200, description = "The batch is re-encrypted", body = Resealed)),
 )]
 async fn reseal(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.key()?;
@@ -133,13 +133,13 @@ async fn reseal(State(api): State<ApiState>, call: ApiRequest) -> Answer {
             .asked_acts()
             .filter(|row| row.status == ActStatus::Waiting && matches!(row.verb(), Verb::SetSpKey(_)));
         let (mut result, mut values) = (Resealed { waiting: waiting.count(), ..Resealed::default() }, Vec::new());
-        for (place, old) in state.sealed_values() {
+        for (slot, old) in state.sealed_values() {
             if values.len() == PAGE {
                 break;
             }
             result.seen += 1;
-            match cipher.resealed(&place, old, &*random) {
-                Ok(new) => values.extend(new.map(|new| (place, old.to_vec(), new))),
+            match cipher.resealed(&slot, old, &*random) {
+                Ok(new) => values.extend(new.map(|new| (slot, old.to_vec(), new))),
                 Err(_) => result.unreadable += 1,
             }
         }
@@ -149,7 +149,7 @@ async fn reseal(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     if !values.is_empty() {
         api.note_request(&call, Act::SecretRotate, format!("vault:{}", values.len()), None).await?;
     }
-    for values in values.chunks(AT_ONCE).map(<[_]>::to_vec) {
+    for values in values.chunks(VALUES_PER_COMMAND).map(<[_]>::to_vec) {
         api.propose(CallerRequest::without_id(call.caller.clone()), Verb::Reseal(Reseal { values })).await?;
     }
     Ok(response::found(&result))

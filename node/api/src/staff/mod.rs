@@ -1,4 +1,4 @@
-//! Sessions, people, tokens, acts that wait, and the audit log.
+//! Endpoints for sessions, staff users, tokens, approvals and the audit log.
 
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::accepted;
@@ -35,15 +35,16 @@ pub(super) fn routes() -> Vec<Route> {
     .collect()
 }
 
-async fn act(api: &ApiState, request: CallerRequest, verb: Verb, secret: Option<String>) -> Answer {
-    let mut reply = api.context.propose(&request, verb).await?;
+async fn act(api: &ApiState, request: CallerRequest, command: Verb, secret: Option<String>) -> Answer {
+    let mut reply = api.context.propose(&request, command).await?;
     if !matches!(reply.outcome, Outcome::ActWaits(_)) {
         reply = accepted(reply).map_err(crate::accounts::of_path)?;
     }
     Ok(taken(&reply, secret))
 }
 
-/// Names have one spelling, and none of the signs by which audit lines join them.
+/// Parses a user or token name. Upper case and the separators of audit records are rejected, so that a name is
+/// unambiguous.
 pub(super) fn name(field: &'static str, text: &str) -> Result<Name, Problem> {
     let is_plain = text.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_'));
     let name = text.parse().ok().filter(|_| is_plain);

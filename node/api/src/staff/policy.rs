@@ -1,4 +1,4 @@
-//! The thresholds of the second person.
+//! The maker-checker policy.
 
 use axum::extract::State;
 use mpss_core::request_error::RequestError;
@@ -18,26 +18,27 @@ pub(super) fn routes() -> Vec<Route> {
     vec![route!(show, BooksRead), route!(set, PolicySet)]
 }
 
-/// The thresholds of the second person; they can only be stricter than at first.
+/// The maker-checker thresholds. They can only be stricter than the defaults.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = ActPolicy)]
 struct ActPolicyWire {
-    /// Higher than that in force.
+    /// The policy version. Must be higher than the current one.
     #[schema(example = 1)]
     version: u64,
-    /// Finance approves once one person has asked to return so many yuan to one customer within a day; 1000.00 at most.
+    /// Once one user's refunds and reversals for one customer reach this amount in yuan within a day, the checker must
+    /// have the role finance. At most 1000.00.
     #[schema(example = "500.00")]
     finance_from: String,
-    /// Time that an act waits, in ms.
+    /// The time after which a pending approval request expires, in ms.
     #[schema(minimum = 600_000, maximum = 86_400_000, example = 3_600_000)]
     asked_lapses: u64,
 }
 
-/// Get the thresholds of the second person.
+/// Get the maker-checker policy.
 #[utoipa::path(
     get, path = "/v1/act-policy", tag = "staff", operation_id = "show_act_policy",
-    responses((status = 200, description = "Those in force", body = ActPolicyWire)),
+    responses((status = 200, description = "The active policy", body = ActPolicyWire)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let _ = (call.staff()?, call.query(&[])?);
@@ -50,15 +51,15 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     }))
 }
 
-/// Replace the thresholds of the second person.
+/// Replace the maker-checker policy.
 #[utoipa::path(put, path = "/v1/act-policy", tag = "staff", operation_id = "set_act_policy", request_body = ActPolicyWire, responses())]
 async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let (_, key, ask) = (call.staff()?, call.key()?, call.json::<ActPolicyWire>()?);
+    let (_, key, body) = (call.staff()?, call.key()?, call.json::<ActPolicyWire>()?);
     let amounts = mpss_domain::Money::fen(1)..=ActPolicy::default().finance_from;
     let policy = ActPolicy {
-        version: field::within("version", ask.version, 1..=field::NUMBER_MAX)?,
-        finance_from: field::within("finance_from", amount("finance_from", &ask.finance_from)?, amounts)?,
-        asked_lapses_ms: field::within("asked_lapses", ask.asked_lapses, ActPolicy::LAPSES_MS)?,
+        version: field::within("version", body.version, 1..=field::NUMBER_MAX)?,
+        finance_from: field::within("finance_from", amount("finance_from", &body.finance_from)?, amounts)?,
+        asked_lapses_ms: field::within("asked_lapses", body.asked_lapses, ActPolicy::LAPSES_MS)?,
     };
-    super::act(&api, call.request(key, &ask), Verb::SetActPolicy(policy), None).await
+    super::act(&api, call.request(key, &body), Verb::SetActPolicy(policy), None).await
 }

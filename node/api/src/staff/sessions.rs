@@ -22,14 +22,14 @@ pub(super) fn routes() -> Vec<Route> {
     vec![route!(begin, AccountUse), route!(show, OwnUse), route!(sign_in, SignIn), route!(sign_out, SignOut)]
 }
 
-/// A subscriber's proof.
+/// A subscriber's credentials.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct BeginSession<'a> {
-    /// The subscriber's number.
+    /// The subscriber's phone number.
     #[schema(example = "18912345678")]
     msisdn: String,
-    /// Six digits.
+    /// The payment password: six digits.
     #[serde(borrow)]
     #[schema(value_type = String, format = Password, pattern = "^[0-9]{6}$", example = "482913")]
     payment_password: Secret<'a>,
@@ -38,7 +38,7 @@ struct BeginSession<'a> {
 /// A new session.
 #[derive(Serialize, ToSchema)]
 struct NewSession {
-    /// The bearer token. Each answer to it brings a renewed one in the header `mpss-session`, for eight hours.
+    /// The bearer token. Each response returns a renewed token in the `mpss-session` header, for up to eight hours.
     token: String,
     /// Validity of this token, in seconds.
     expires_in: u64,
@@ -50,31 +50,31 @@ impl NewSession {
     }
 }
 
-/// Begin a subscriber's session.
+/// Create a subscriber session.
 ///
-/// It reads the subscriber's own accounts, orders, PINs and tickets in any province; moving money still takes the password. Each
-/// request is another attempt, also under the same key.
+/// The session can read the subscriber's own accounts, orders, PINs and tickets in any province. Moving money still
+/// requires the payment password. Each request counts as a new attempt, even with the same idempotency key.
 #[utoipa::path(
     post, path = "/v1/sessions", tag = "accounts", operation_id = "begin_session", request_body = BeginSession<'_>,
     responses((status = 200, description = "The session", body = NewSession)),
 )]
 async fn begin(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.key()?;
-    let ask: BeginSession<'_> = call.json()?;
-    let msisdn = field::msisdn("msisdn", &ask.msisdn)?;
-    let password = field::password("payment_password", ask.payment_password.reveal())?;
+    let body: BeginSession<'_> = call.json()?;
+    let msisdn = field::msisdn("msisdn", &body.msisdn)?;
+    let password = field::password("payment_password", body.payment_password.reveal())?;
     api.admit(msisdn.number())?;
-    if let Some(elsewhere) = api.home_elsewhere(msisdn)? {
-        return api.forward(&call, elsewhere).await;
+    if let Some(home_province) = api.home_elsewhere(msisdn)? {
+        return api.forward(&call, home_province).await;
     }
     let version = api.home.sign_in(call.caller.clone(), msisdn, password).await?;
     Ok(response::found(&NewSession::of(&api, SessionOf::Subscriber(msisdn, version))))
 }
 
-/// The holder of a session.
+/// The subscriber that a session belongs to.
 #[derive(Serialize, ToSchema)]
 struct SessionHolder {
-    /// The subscriber's number.
+    /// The subscriber's phone number.
     #[schema(example = "18912345678")]
     msisdn: String,
 }
@@ -82,59 +82,59 @@ struct SessionHolder {
 /// Get the subscriber of a session.
 #[utoipa::path(
     get, path = "/v1/sessions/current", tag = "staff", operation_id = "show_session",
-    responses((status = 200, description = "The session is good", body = SessionHolder)),
+    responses((status = 200, description = "The session is valid", body = SessionHolder)),
 )]
 async fn show(call: ApiRequest) -> Answer {
     let Who::Subscriber(msisdn) = call.caller.who else { return Err(EdgeCode::CredentialNeeded.into()) };
     Ok(response::found(&SessionHolder { msisdn: msisdn.to_string() }))
 }
 
-/// A person's two factors.
+/// A staff user's credentials.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct SignIn<'a> {
-    /// The sign-in name.
+    /// The user name.
     #[schema(pattern = "^[a-z0-9_-]{1,32}$", example = "mei")]
     name: String,
     /// The password.
     #[serde(borrow)]
     #[schema(value_type = String, format = Password, example = "correct horse battery")]
     password: Secret<'a>,
-    /// A one-time code (RFC 6238), or a recovery code; each is taken once. Empty with the person's client certificate.
+    /// A one-time code (RFC 6238) or a recovery code, each valid once. Empty if the user presents a client certificate.
     #[serde(borrow)]
     #[schema(value_type = String, format = Password, example = "081804")]
     code: Secret<'a>,
 }
 
-/// Sign in as a person.
+/// Sign in as a staff user.
 ///
-/// Each request is another attempt, also under the same key.
+/// Each request counts as a new attempt, even with the same idempotency key.
 #[utoipa::path(
     post, path = "/v1/staff-sessions", tag = "staff", operation_id = "sign_in", request_body = SignIn<'_>,
     responses((status = 200, description = "The session", body = NewSession)),
 )]
 async fn sign_in(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.key()?;
-    let ask: SignIn<'_> = call.json()?;
-    let name = super::name("name", &ask.name)?;
+    let body: SignIn<'_> = call.json()?;
+    let name = super::name("name", &body.name)?;
     let address =
         call.parts.extensions.get::<mpss_http::accept::From>().map(|from| from.0.to_string()).unwrap_or_default();
     api.admit_sign_in(Some(name), &address)?;
     let reply = api
         .staff
-        .sign_in(name, ask.password.reveal(), ask.code.reveal(), &address, call.parts.extensions.get())
+        .sign_in(name, body.password.reveal(), body.code.reveal(), &address, call.parts.extensions.get())
         .await?;
-    Ok(response::changed(StatusCode::OK, &NewSession::of(&api, SessionOf::Person(ask.name, reply.index)), &reply))
+    Ok(response::changed(StatusCode::OK, &NewSession::of(&api, SessionOf::Person(body.name, reply.index)), &reply))
 }
 
-/// End all sessions of the caller, at every node.
+/// Revoke all sessions of the caller on all nodes.
 #[utoipa::path(
     post, path = "/v1/staff-sessions/end", tag = "staff", operation_id = "sign_out",
     responses((status = 200, description = "Signed out", body = ActTaken)),
 )]
 async fn sign_out(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (name, _, ()) = (call.staff()?.name, call.key()?, call.no_body()?);
-    let verb = Verb::ChangePerson(Box::new(ChangePerson { name, change: PersonChange::SignOut }));
-    // A replayed answer would leave a later session standing.
-    act(&api, CallerRequest::without_id(call.caller), verb, None).await
+    let command = Verb::ChangePerson(Box::new(ChangePerson { name, change: PersonChange::SignOut }));
+    // No idempotency key: a replayed response would leave a later session valid.
+    act(&api, CallerRequest::without_id(call.caller), command, None).await
 }

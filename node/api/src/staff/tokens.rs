@@ -28,66 +28,66 @@ const NETWORKS_MAX: usize = 16;
 pub(super) fn routes() -> Vec<Route> {
     vec![
         route!(list, PeopleLook).unmasked(),
-        route!(make, TokenMake),
-        route!(end, TokenEnd | ChannelEnd),
+        route!(create, TokenMake),
+        route!(revoke, TokenEnd | ChannelEnd),
         route!(set_channel, ChannelSet),
     ]
 }
 
-/// Terms of a script's token.
+/// A request to create a script's token.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(example = json!({ "roles": ["auditor"], "days": 90 }))]
 struct TokenTerms {
-    /// Roles that the maker has.
+    /// The token's roles. The caller must have each of them.
     roles: Vec<String>,
     /// Validity, 1 to 730 days.
     days: u16,
-    /// Addresses or networks that it may come from; none for all.
+    /// Allowed source addresses or networks. Empty allows all.
     #[serde(default)]
     from: Vec<String>,
 }
 
-/// Terms of a channel.
+/// A request to configure a channel.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(example = json!({ "days": 365, "from": ["10.44.9.0/24"] }))]
 struct ChannelTerms {
-    /// Makes it an agent, which tops up so many yuan in cash a day.
+    /// The daily limit of cash top-ups, in yuan. Setting it makes the channel a cash agent.
     #[schema(example = "50000.00")]
     daily_ceiling: Option<String>,
-    /// Validity of its token, 1 to 730 days.
+    /// Validity of the channel's token, 1 to 730 days.
     days: u16,
-    /// Addresses or networks that it may come from; none for all.
+    /// Allowed source addresses or networks. Empty allows all.
     #[serde(default)]
     from: Vec<String>,
 }
 
-/// Make a token for a script.
+/// Create a token for a script.
 ///
-/// It replaces the caller's token of this name.
+/// Replaces the caller's token of the same name.
 #[utoipa::path(
     put, path = "/v1/tokens/{id}", tag = "staff", operation_id = "make_token", request_body = TokenTerms,
-    params(("id" = String, Path, description = "Its name", example = "nightly")),
-    responses((status = 200, description = "With the token, shown once", body = ActTaken)),
+    params(("id" = String, Path, description = "The token's name", example = "nightly")),
+    responses((status = 200, description = "The token, which is shown only once", body = ActTaken)),
 )]
-async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let (maker, key, ask) = (call.staff()?.name, call.key()?, call.json::<TokenTerms>()?);
-    let holder = Holder::Script { maker, roles: super::roles(&ask.roles)? };
-    issue(&api, call.request(key, &ask), call.param("id"), holder, ask.days, &ask.from).await
+async fn create(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+    let (maker, key, body) = (call.staff()?.name, call.key()?, call.json::<TokenTerms>()?);
+    let holder = Holder::Script { maker, roles: super::roles(&body.roles)? };
+    issue(&api, call.request(key, &body), call.param("id"), holder, body.days, &body.from).await
 }
 
-/// Set a channel.
+/// Configure a channel.
 ///
-/// The answer has its new token, which takes the place of the old one at the approval.
+/// The response contains the channel's new token, which replaces the old one on approval.
 #[utoipa::path(
     put, path = "/v1/channels/{id}", tag = "staff", operation_id = "set_channel", request_body = ChannelTerms,
-    params(("id" = String, Path, description = "Its name; of an agent also its agent_id", example = "counter-7")), responses(),
+    params(("id" = String, Path, description = "The channel's name, which is also a cash agent's agent_id", example = "counter-7")), responses(),
 )]
 async fn set_channel(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let (_, key, ask) = (call.staff()?, call.key()?, call.json::<ChannelTerms>()?);
-    let cash_a_day = ask.daily_ceiling.as_ref().map_or(Ok(Money::ZERO), |text| amount("daily_ceiling", text))?;
-    issue(&api, call.request(key, &ask), call.param("id"), Holder::Channel { cash_a_day }, ask.days, &ask.from).await
+    let (_, key, body) = (call.staff()?, call.key()?, call.json::<ChannelTerms>()?);
+    let cash_a_day = body.daily_ceiling.as_ref().map_or(Ok(Money::ZERO), |text| amount("daily_ceiling", text))?;
+    issue(&api, call.request(key, &body), call.param("id"), Holder::Channel { cash_a_day }, body.days, &body.from).await
 }
 
 async fn issue(
@@ -105,17 +105,17 @@ async fn issue(
     let from =
         from.ok_or_else(|| Problem::field(EdgeCode::InvalidValue, "from", "such as 10.44.9.7 or 10.44.9.0/24"))?;
     let token = draw_token(api.here(), &*api.context.seams.random);
-    let verb = Verb::MakeToken(Box::new(MakeToken { name, digest: digest(&token), holder, from, days }));
-    act(api, request, verb, Some(token)).await
+    let command = Verb::MakeToken(Box::new(MakeToken { name, digest: digest(&token), holder, from, days }));
+    act(api, request, command, Some(token)).await
 }
 
-/// End the token of a script or a channel, at every node at once.
+/// Revoke the token of a script or a channel on all nodes.
 #[utoipa::path(
     post, path = "/v1/tokens/{id}/end", tag = "staff", operation_id = "end_token",
-    params(("id" = String, Path, description = "Its name", example = "nightly")),
-    responses((status = 200, description = "Ended", body = ActTaken)),
+    params(("id" = String, Path, description = "The token's name", example = "nightly")),
+    responses((status = 200, description = "Revoked", body = ActTaken)),
 )]
-async fn end(State(api): State<ApiState>, call: ApiRequest) -> Answer {
+async fn revoke(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (_, key, ()) = (call.staff()?, call.key()?, call.no_body()?);
     act(&api, call.request(key, &()), Verb::EndToken(EndToken { name: super::name("id", call.param("id"))? }), None)
         .await
@@ -124,28 +124,28 @@ async fn end(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 /// The token of a script or a channel.
 #[derive(Serialize, ToSchema)]
 struct Token {
-    /// Its name.
+    /// The token's name.
     name: String,
-    /// False once it has expired, was unused for 60 days, or its maker is suspended.
+    /// False if the token has expired or was unused for 60 days, or if its owner is suspended.
     good: bool,
-    /// Of a script: the person who answers for it.
+    /// For a script, the staff user who owns the token.
     maker: Option<String>,
-    /// Of a script: its roles.
+    /// For a script, the token's roles.
     roles: Vec<String>,
-    /// Of a channel: its cash a day, in yuan.
+    /// For a channel, the daily limit of cash top-ups, in yuan.
     daily_ceiling: Option<String>,
-    /// Networks that it may come from; none for all.
+    /// Allowed source networks. Empty allows all.
     from: Vec<String>,
-    /// End of its validity.
+    /// The time at which the token expires.
     until: String,
-    /// Its last use, to the hour; at first the time it was made.
+    /// The time of the last use, accurate to an hour; initially the creation time.
     used_at: String,
 }
 
 /// List the tokens of scripts and channels.
 #[utoipa::path(
     get, path = "/v1/tokens", tag = "staff", operation_id = "list_tokens",
-    responses((status = 200, description = "By name", body = Vec<Token>)),
+    responses((status = 200, description = "The tokens, ordered by name", body = Vec<Token>)),
 )]
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let _ = (call.staff()?, call.query(&[])?);

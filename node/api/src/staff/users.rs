@@ -1,4 +1,4 @@
-//! People and their roles.
+//! Staff users and their roles.
 
 use axum::extract::State;
 use mpss_core::caller::{CallerRequest, Who};
@@ -19,7 +19,7 @@ use crate::access::{Route, route};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
-/// The longest `sub` of OpenID Connect, in characters.
+/// The maximum length of an OpenID Connect `sub` claim, in characters.
 const ACCOUNT_CHARS_MAX: usize = 255;
 
 pub(super) fn routes() -> Vec<Route> {
@@ -33,18 +33,18 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-/// The roles of a person.
+/// The roles and linked identities of a staff user.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(example = json!({ "roles": ["service_1"] }))]
 struct PersonRoles {
-    /// Of operator, security, reviewer, service_1, service_2, finance, auditor, sp and national.
+    /// Any of operator, security, reviewer, service_1, service_2, finance, auditor, sp and national.
     roles: Vec<String>,
-    /// The SP that the role sp is for.
+    /// The SP that the user works for. Required for the role sp.
     sp_id: Option<String>,
-    /// The person's own number, about which they can neither ask nor decide; masked in answers.
+    /// The user's own phone number. The user cannot initiate or approve requests that concern it. Masked in responses.
     msisdn: Option<String>,
-    /// Subject of the person's account at the company's OpenID Connect provider.
+    /// The subject of the user's account at the company's OpenID Connect provider.
     company_account: Option<String>,
 }
 
@@ -61,22 +61,22 @@ impl PersonRoles {
     }
 }
 
-/// A person.
+/// A staff user.
 #[derive(Serialize, ToSchema)]
 struct Person {
-    /// The sign-in name.
+    /// The user name.
     name: String,
     /// `invited`, `active` or `suspended`.
     #[schema(example = "active")]
     status: &'static str,
-    /// Roles in force.
+    /// The user's current roles.
     grant: PersonRoles,
 }
 
-/// List the people of this province.
+/// List the staff users of this province.
 #[utoipa::path(
     get, path = "/v1/people", tag = "staff", operation_id = "list_people",
-    responses((status = 200, description = "By name", body = Vec<Person>)),
+    responses((status = 200, description = "The users, ordered by name", body = Vec<Person>)),
 )]
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let _ = (call.staff()?, call.query(&[])?);
@@ -98,8 +98,8 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     Ok(response::found(&people.collect::<Vec<_>>()))
 }
 
-/// The person of the path.
-fn person(call: &ApiRequest) -> Result<Name, Problem> {
+/// Returns the user name in the path.
+fn user_name(call: &ApiRequest) -> Result<Name, Problem> {
     call.staff().and_then(|_| super::name("id", call.param("id")))
 }
 
@@ -107,70 +107,71 @@ fn change(name: Name, change: PersonChange) -> Verb {
     Verb::ChangePerson(Box::new(ChangePerson { name, change }))
 }
 
-/// A new invitation: its digest, and the path of its page.
+/// Creates an invitation. Returns its digest and the path of its enrolment page.
 fn invitation(api: &ApiState, name: Name, prefix: &str) -> (SecretDigest, Option<String>) {
     let secret = format!("{prefix}{}", draw::<20>(&*api.context.seams.random));
     (digest(&secret), Some(format!("/operator/enrol?name={name}&invitation={secret}")))
 }
 
-/// Add a person.
+/// Add a staff user.
 ///
-/// The answer has the invitation, which is good once, for a day from the approval, with the code that the approver is shown.
+/// The response contains the invitation link. It can be used once, within a day of the approval, together with the
+/// activation code shown to the checker.
 #[utoipa::path(
     post, path = "/v1/people/{id}", tag = "staff", operation_id = "add_person", request_body = PersonRoles,
-    params(("id" = String, Path, description = "The sign-in name", example = "mei")), responses(),
+    params(("id" = String, Path, description = "The user name", example = "mei")), responses(),
 )]
 async fn add(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let (name, key, ask) = (person(&call)?, call.key()?, call.json::<PersonRoles>()?);
+    let (name, key, body) = (user_name(&call)?, call.key()?, call.json::<PersonRoles>()?);
     let (digest, link) = invitation(&api, name, NEEDS_APPROVER);
-    act(&api, call.request(key, &ask), change(name, PersonChange::Add(ask.grant()?, digest)), link).await
+    act(&api, call.request(key, &body), change(name, PersonChange::Add(body.grant()?, digest)), link).await
 }
 
-/// Set the roles of a person.
+/// Set the roles of a staff user.
 #[utoipa::path(
     put, path = "/v1/people/{id}", tag = "staff", operation_id = "set_roles", request_body = PersonRoles,
-    params(("id" = String, Path, description = "The sign-in name", example = "mei")), responses(),
+    params(("id" = String, Path, description = "The user name", example = "mei")), responses(),
 )]
 async fn set_roles(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let (name, key, ask) = (person(&call)?, call.key()?, call.json::<PersonRoles>()?);
-    act(&api, call.request(key, &ask), change(name, PersonChange::Grant(ask.grant()?)), None).await
+    let (name, key, body) = (user_name(&call)?, call.key()?, call.json::<PersonRoles>()?);
+    act(&api, call.request(key, &body), change(name, PersonChange::Grant(body.grant()?)), None).await
 }
 
-/// Invite a person anew.
+/// Invite a staff user again.
 ///
-/// Ends their factors, sessions and tokens, and a suspension.
+/// Revokes the user's authentication factors, sessions and tokens, and lifts a suspension.
 #[utoipa::path(
     post, path = "/v1/people/{id}/invitation", tag = "staff", operation_id = "invite_person",
-    params(("id" = String, Path, description = "The sign-in name", example = "mei")), responses(),
+    params(("id" = String, Path, description = "The user name", example = "mei")), responses(),
 )]
 async fn invite(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let (name, key, ()) = (person(&call)?, call.key()?, call.no_body()?);
+    let (name, key, ()) = (user_name(&call)?, call.key()?, call.no_body()?);
     let (digest, link) = invitation(&api, name, NEEDS_APPROVER);
     act(&api, call.request(key, &()), change(name, PersonChange::Invite(digest)), link).await
 }
 
-/// Suspend a person, with their sessions and tokens.
+/// Suspend a staff user, including their sessions and tokens.
 #[utoipa::path(
     post, path = "/v1/people/{id}/suspend", tag = "staff", operation_id = "suspend_person",
-    params(("id" = String, Path, description = "The sign-in name", example = "mei")),
+    params(("id" = String, Path, description = "The user name", example = "mei")),
     responses((status = 200, description = "Suspended", body = ActTaken)),
 )]
 async fn suspend(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let (name, key, ()) = (person(&call)?, call.key()?, call.no_body()?);
+    let (name, key, ()) = (user_name(&call)?, call.key()?, call.no_body()?);
     act(&api, call.request(key, &()), change(name, PersonChange::Suspend), None).await
 }
 
-/// Invite a person on the word of nodes.
+/// Recover a staff user's access from a node.
 ///
-/// For `mpss person recover`, by a node's certificate and no token.
+/// Used by `mpss person recover`. The caller authenticates with a node certificate instead of a token.
 #[utoipa::path(
     post, path = "/v1/people/{id}/recovery", tag = "staff", operation_id = "recover_person",
-    params(("id" = String, Path, description = "The sign-in name", example = "mei")),
+    params(("id" = String, Path, description = "The user name", example = "mei")),
     responses((status = 200, description = "Invited", body = ActTaken)),
 )]
 async fn recover(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let Who::Replica(node) = call.caller.who else { return Err(EdgeCode::CredentialNeeded.into()) };
-    // Every node can make every node's certificate, so the connection must come from this machine as well.
+    // Any node can issue any node's certificate, so the connection must also come from this machine.
     let from = call.parts.extensions.get::<mpss_http::accept::From>().map(|from| from.0.to_canonical());
     let is_local = from.is_some_and(|from| from.is_loopback() || from == api.context.settings.listen.operator.ip());
     if node != api.context.number || !is_local {
@@ -183,6 +184,7 @@ async fn recover(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     api.context.seams.random.fill(&mut salt);
     metrics::counter!("mpss_person_recoveries_total").increment(1);
     tracing::error!(alarm = "person_recovered", %name, node, "a node asks for a person's invitation");
-    let verb = Verb::RecoverPerson(Box::new(RecoverPerson { name, node, invitation, salt: u128::from_be_bytes(salt) }));
-    act(&api, CallerRequest::without_id(call.caller), verb, link).await
+    let command =
+        Verb::RecoverPerson(Box::new(RecoverPerson { name, node, invitation, salt: u128::from_be_bytes(salt) }));
+    act(&api, CallerRequest::without_id(call.caller), command, link).await
 }
