@@ -47,13 +47,14 @@ impl From<ClientError> for String {
 /// # Examples
 ///
 /// ```no_run
-/// use mpss_api_types::{Client, ClientError, Request};
+/// use mpss_api_types::{Client, ClientError, PlaceOrderRequest, endpoints};
 ///
 /// # async fn example() -> Result<(), ClientError> {
-/// let client = Client::new("till-7", mpss_routing::http::sockets()).with_token("dev-agent");
+/// let client = Client::new("till-7", mpss_routing::http::sockets());
 /// let nodes = ["http://127.0.0.1:8441".to_owned(), "http://127.0.0.1:8442".to_owned()];
-/// let order = client.call(&nodes, &Request::get("/v1/orders/O20260101120000000-44-00001").wait(10)).await?;
-/// assert_eq!(order["status"], "delivered");
+/// let purchase = PlaceOrderRequest::new("18912345678", "G20260101120000000-44-00001", "482913");
+/// let order = client.call(&nodes, &endpoints::place_order(&purchase).with_key("receipt-1001")).await?;
+/// assert_eq!(order.quantity, 1);
 /// # Ok(())
 /// # }
 /// ```

@@ -1,13 +1,31 @@
-//! Request and response types of the public API, and its [`Client`].
+//! Request and response types of the public API, its [`endpoints`], and its [`Client`].
+//!
+//! The handlers in `mpss-api` use the same types, and their documentation is published in the OpenAPI document. Types
+//! that no Rust client needs stay with their handlers.
 
+mod accounts;
 mod amount;
 mod attempts;
 mod client;
+pub mod endpoints;
+mod fulfilment;
+mod orders;
+mod products;
 mod request;
 mod response;
+mod sms;
+mod sps;
+mod strings;
 
+pub use accounts::*;
 pub use amount::{expect_fen, fen, yuan};
 pub use attempts::AttemptLog;
 pub use client::{Client, ClientError};
-pub use request::Request;
+pub use fulfilment::*;
+pub use orders::*;
+pub use products::*;
+pub use request::{Request, encoded};
 pub use response::Response;
+pub use sms::*;
+pub use sps::*;
+pub use strings::{Secret, Str, Text};

@@ -6,12 +6,21 @@ use std::marker::PhantomData;
 use bytes::Bytes;
 use mpss_routing::PeerCall;
 use mpss_secrets::shared_key_signature::signed;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Serialize;
 use serde_json::Value;
 
+/// Percent-encodes all but the unreserved characters of `text`, for a path segment or a query value.
+#[must_use]
+pub fn encoded(text: &str) -> String {
+    const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
+    utf8_percent_encode(text, ESCAPED).to_string()
+}
+
 /// A request whose successful response has a body of type `T`.
 ///
-/// The constructors here accept any path and body, so they also serve for invalid input and for other servers.
+/// [`endpoints`](crate::endpoints) creates typed requests. The constructors here accept any path and body, for the other
+/// endpoints, for invalid input and for other servers.
 #[must_use]
 pub struct Request<T = Value> {
     /// HTTP method, in upper case.
@@ -50,6 +59,21 @@ impl Request {
 }
 
 impl<T> Request<T> {
+    /// Creates a request without a body for the path `/v1/` followed by `segments`, which are percent-encoded.
+    pub fn at(method: &'static str, segments: &[&str]) -> Self {
+        let path = segments.iter().fold("/v1".to_owned(), |path, segment| format!("{path}/{}", encoded(segment)));
+        Request::new(method, path).cast()
+    }
+
+    /// Appends query parameters. The values are percent-encoded.
+    pub fn query(mut self, parameters: &[(&str, &str)]) -> Self {
+        for (name, value) in parameters {
+            let separator = if self.path.contains('?') { '&' } else { '?' };
+            self.path = format!("{}{separator}{name}={}", self.path, encoded(value));
+        }
+        self
+    }
+
     /// Sets the idempotency key.
     pub fn with_key(self, key: impl Into<String>) -> Self {
         Self { key: Some(key.into()), ..self }

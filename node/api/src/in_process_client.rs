@@ -1,25 +1,22 @@
-//! In-process client of the public API: the same routes, the same handlers, the same limits for one subscriber, no socket.
-//! Pages of this node ask by it, each for the caller that its session has shown.
+//! In-process transport of the public API, for the portal. Requests pass the same routes, handlers and per-subscriber
+//! limits as those of a listener, and are not retried.
 
 use axum::Router;
 use axum::body::Body;
-use axum::http::header::{ACCEPT, CONTENT_TYPE, LOCATION};
-use axum::http::request::Builder;
-use axum::http::{Request, StatusCode};
+use axum::http::StatusCode;
+use axum::http::header::LOCATION;
 use axum::response::Response;
 use http_body_util::BodyExt;
+use mpss_api_types::Request;
 use mpss_core::caller::Caller;
 use mpss_core::request_error::RequestError;
 use mpss_core::staff::Staff;
 use mpss_domain::staff::Name;
 use mpss_domain::{Msisdn, Refusal};
-use mpss_http::percent::encoded;
 use mpss_http::validation::field;
-use mpss_http::validation::request_id::IDEMPOTENCY_KEY;
 use mpss_http::{EdgeCode, Problem};
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
-use serde_json::Value;
 use tower::ServiceExt;
 
 use crate::api_state::ApiState;
@@ -77,87 +74,35 @@ impl InProcessClient {
         Self { caller, ..self.clone() }
     }
 
-    /// Reads `/v1/` and these parts of a path, with these parameters.
+    /// Sends a request and deserializes the response.
     ///
     /// # Errors
-    /// The body of a successful answer, read as `T`.
-    pub async fn get<T: DeserializeOwned>(&self, path: &[&str], query: &[(&str, &str)]) -> Result<T, ApiProblem> {
-        self.ask(Request::get(target_with(path, query)), None).await
+    /// The API's problem document for any status other than 2xx.
+    pub async fn call<T: DeserializeOwned>(&self, request: Request<T>) -> Result<T, ApiProblem> {
+        decode(self.send(request, None).await?).await
     }
 
-    /// The same for a file: the answer as it is, its body still to come.
-    ///
-    /// # Errors
-    /// What the API refuses.
-    pub async fn download(&self, path: &[&str], query: &[(&str, &str)]) -> Result<Response, ApiProblem> {
-        let response = self.send(Request::get(target_with(path, query)), Body::empty()).await?;
+    /// Like [`InProcessClient::call`], but streams `file` as the body.
+    pub async fn upload<T: DeserializeOwned>(&self, request: Request<T>, file: Body) -> Result<T, ApiProblem> {
+        decode(self.send(request, Some(file)).await?).await
+    }
+
+    /// Like [`InProcessClient::call`], but returns the response with its body still streaming.
+    pub async fn download(&self, request: Request) -> Result<Response, ApiProblem> {
+        let response = self.send(request, None).await?;
         if response.status().is_success() {
             return Ok(response);
         }
-        told::<IgnoredAny>(response).await.and(Err(EdgeCode::Internal.into()))
+        decode::<IgnoredAny>(response).await.and(Err(EdgeCode::Internal.into()))
     }
 
-    /// Sends a file of the media type `media` as it comes, under the request id `key`.
-    ///
-    /// # Errors
-    /// What the API refuses.
-    pub async fn upload<T: DeserializeOwned>(
-        &self,
-        (path, query): (&[&str], &[(&str, &str)]),
-        key: &str,
-        (media, file): (&str, Body),
-    ) -> Result<T, ApiProblem> {
-        let request = Request::post(target_with(path, query)).header(IDEMPOTENCY_KEY, key).header(CONTENT_TYPE, media);
-        told(self.send(request, file).await?).await
-    }
-
-    /// Has something done once under the request id `key`, with this body where the operation takes one.
-    ///
-    /// # Errors
-    /// The body of a successful answer, read as `T`.
-    pub async fn post<T: DeserializeOwned>(
-        &self,
-        path: &[&str],
-        key: &str,
-        body: Option<&Value>,
-    ) -> Result<T, ApiProblem> {
-        self.ask(Request::post(target_of(path)).header(IDEMPOTENCY_KEY, key), body).await
-    }
-
-    /// The same with `PUT`.
-    ///
-    /// # Errors
-    /// The body of a successful answer, read as `T`.
-    pub async fn put<T: DeserializeOwned>(
-        &self,
-        path: &[&str],
-        key: &str,
-        body: Option<&Value>,
-    ) -> Result<T, ApiProblem> {
-        self.ask(Request::put(target_of(path)).header(IDEMPOTENCY_KEY, key), body).await
-    }
-
-    /// The same with `PATCH`.
-    ///
-    /// # Errors
-    /// The body of a successful answer, read as `T`.
-    pub async fn patch<T: DeserializeOwned>(&self, path: &[&str], key: &str, body: &Value) -> Result<T, ApiProblem> {
-        self.ask(Request::patch(target_of(path)).header(IDEMPOTENCY_KEY, key), Some(body)).await
-    }
-
-    async fn ask<T: DeserializeOwned>(&self, mut request: Builder, body: Option<&Value>) -> Result<T, ApiProblem> {
-        let mut bytes = Body::empty();
-        if let Some(body) = body {
-            request = request.header(CONTENT_TYPE, "application/json").header(ACCEPT, "application/json");
-            bytes = serde_json::to_vec(body).expect("a value can be written as JSON").into();
-        }
-        told(self.send(request, bytes).await?).await
-    }
-
-    async fn send(&self, request: Builder, body: Body) -> Result<Response, ApiProblem> {
-        let request = request.extension(self.caller.clone()).body(body);
+    async fn send<T>(&self, request: Request<T>, file: Option<Body>) -> Result<Response, ApiProblem> {
+        let message = request.message(self.state.context.seams.clock.real_ms());
+        let builder = axum::http::Request::builder().method(request.method).uri(message.path);
+        let builder = message.headers.into_iter().fold(builder, |builder, (name, value)| builder.header(name, value));
+        let request = builder.extension(self.caller.clone()).body(file.unwrap_or_else(|| message.body.into()));
         let request = request.map_err(|_| ApiProblem::from(EdgeCode::InvalidId))?;
-        // Purchases wait for other provinces: on the heap, so that no page has room for them.
+        // Boxed, so that the future of a page does not contain that of a purchase.
         let Ok(response) = Box::pin(self.router.clone().oneshot(request)).await;
         Ok(response)
     }
@@ -194,23 +139,8 @@ impl InProcessClient {
     }
 }
 
-/// The path with these parts, of which none can name another.
-fn target_of(path: &[&str]) -> String {
-    path.iter().fold("/v1".to_owned(), |target, part| format!("{target}/{}", encoded(part)))
-}
-
-/// The same with these parameters.
-fn target_with(path: &[&str], query: &[(&str, &str)]) -> String {
-    let mut target = target_of(path);
-    for (place, (name, value)) in query.iter().enumerate() {
-        let sign = if place == 0 { '?' } else { '&' };
-        target.push_str(&format!("{sign}{name}={}", encoded(value)));
-    }
-    target
-}
-
 /// Decodes the body of an answer.
-async fn told<T: DeserializeOwned>(response: Response) -> Result<T, ApiProblem> {
+async fn decode<T: DeserializeOwned>(response: Response) -> Result<T, ApiProblem> {
     let status = response.status();
     if response.headers().get(LOCATION).is_some_and(|location| location.as_bytes().starts_with(b"/v1/acts/")) {
         // A page must not go on as if it were done.

@@ -2,8 +2,9 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use mpss_api_types::NumberLookupResponse;
 use mpss_core::request_error::RequestError;
-use mpss_domain::{LogTime, Msisdn, Operator, ProvinceId, Refusal, Verb, command};
+use mpss_domain::{LogTime, Msisdn, Operator, Refusal, Verb, command};
 use mpss_http::validation::field::{self, Shown};
 use mpss_http::validation::json::Str;
 use mpss_http::{EdgeCode, Problem, response};
@@ -19,28 +20,11 @@ pub(super) fn routes() -> Vec<Route> {
     vec![route!(install, PlanInstall), route!(look_up, CatalogueRead), route!(port, NumberPort).unmasked()]
 }
 
-/// Home province and operator of a number.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = Belonging)]
-pub(crate) struct BelongingBody {
-    /// The number.
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: Shown<Msisdn>,
-    /// Its home province.
-    #[schema(value_type = String, example = "44")]
-    home_province: Shown<ProvinceId>,
-    /// Operator that serves the number now.
-    #[schema(example = "china-telecom")]
-    operator: &'static str,
-    /// The plan's epoch.
-    epoch: u64,
-}
-
 /// Look up the home province of a number.
 #[utoipa::path(
     get, path = "/v1/number-plan/{msisdn}", tag = "number plan", operation_id = "look_number_up",
     params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
-    responses((status = 200, description = "Home province and operator", body = BelongingBody)),
+    responses((status = 200, description = "Home province and operator", body = NumberLookupResponse)),
 )]
 pub(crate) async fn look_up(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
@@ -49,10 +33,10 @@ pub(crate) async fn look_up(State(api): State<ApiState>, call: ApiRequest) -> An
     let look = |state: &mpss_domain::State| state.plan().lookup(msisdn, state.now().max(wall));
     let found = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
     let belonging = found.ok_or_else(|| Problem::refused(Refusal::UnknownNumber).of_path())?;
-    Ok(response::found(&BelongingBody {
-        msisdn: Shown(msisdn),
-        home_province: Shown(belonging.home),
-        operator: operator_name(belonging.operator),
+    Ok(response::found(&NumberLookupResponse {
+        msisdn: msisdn.to_string(),
+        home_province: belonging.home.to_string(),
+        operator: operator_name(belonging.operator).to_owned(),
         epoch: belonging.epoch,
     }))
 }

@@ -2,16 +2,8 @@
 
 use std::borrow::Cow;
 
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
-
-/// Every character except the unreserved ones.
-const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
-
-/// Percent-encodes `text` as a path segment or a query value.
-#[must_use]
-pub fn encoded(text: &str) -> String {
-    utf8_percent_encode(text, ESCAPED).to_string()
-}
+pub use mpss_api_types::encoded;
+use percent_encoding::percent_decode_str;
 
 /// Percent-decodes `text`, leaving `+` unchanged.
 ///

@@ -50,7 +50,6 @@ mod routes;
 mod session;
 mod subscriber;
 mod upload;
-mod view;
 
 #[cfg(test)]
 mod tests;

@@ -2,6 +2,10 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use mpss_api_types::{
+    AccountResponse, ChangeAccountRequest, CloseAccountRequest, FreezeAccountRequest, OpenAccountRequest,
+    UnfreezeAccountRequest,
+};
 use mpss_core::home::{ChangeAccount, OpenAccount};
 use mpss_core::request_error::RequestError;
 use mpss_domain::accounts::{Language, Tier};
@@ -10,12 +14,9 @@ use mpss_domain::staff::Act;
 use mpss_domain::{AccountId, AccountKind, LogTime, Outcome, Refusal, Reply};
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
-use mpss_http::validation::json::{Secret, Str};
 use mpss_http::{EdgeCode, Problem, response};
-use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
-use self::account_response::AccountBody;
+use self::account_response::account_response;
 use crate::access::{Route, route};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
@@ -38,42 +39,6 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-/// A request to open an account.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = OpenAccount)]
-pub(crate) struct OpenAccountAsk<'a> {
-    /// The subscriber's number: 11 digits; prefixes `+86`, `86`, `tel:` are normalised away.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: Str<'a>,
-    /// Kind of account: `virtual`, `communication` or `bank`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "virtual")]
-    kind: Str<'a>,
-    /// Six digits: the new payment password, or the present one when the subscriber has one.
-    #[serde(borrow)]
-    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
-    payment_password: Secret<'a>,
-    /// Most that can be spent in a day, in yuan; the ceiling when not given.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "500.00")]
-    daily_limit: Option<Str<'a>>,
-    /// Most that one payment may be, in yuan; the ceiling when not given.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "200.00")]
-    per_payment_limit: Option<Str<'a>>,
-    /// Real-name tier that a new subscriber begins with: `anonymous` or `basic` (when not given). A known one keeps theirs,
-    /// which an identity check alone changes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "basic")]
-    tier: Option<Str<'a>>,
-    /// Language of texts: `zh` (when not given) or `en`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "zh")]
-    language: Option<Str<'a>>,
-}
-
 /// Nobody vouches for themselves: `full` takes a check in person.
 const FIRST_TIERS: [(&str, Tier); 2] = [("anonymous", Tier::Anonymous), ("basic", Tier::Basic)];
 const LANGUAGES: [(&str, Language); 2] = [("zh", Language::Chinese), ("en", Language::English)];
@@ -83,12 +48,12 @@ const LANGUAGES: [(&str, Language); 2] = [("zh", Language::Chinese), ("en", Lang
 /// Any node takes the request; the account is opened in the subscriber's home province.
 #[utoipa::path(
     post, path = "/v1/accounts", tag = "accounts", operation_id = "open_account",
-    request_body = OpenAccountAsk<'_>,
-    responses((status = 201, description = "Opened", body = AccountBody)),
+    request_body = OpenAccountRequest<'_>,
+    responses((status = 201, description = "Opened", body = AccountResponse)),
 )]
 pub(crate) async fn open(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;
-    let ask: OpenAccountAsk<'_> = call.json()?;
+    let ask: OpenAccountRequest<'_> = call.json()?;
     let open = OpenAccount {
         msisdn: field::msisdn("msisdn", ask.msisdn.as_str())?,
         kind: field::account_kind("kind", ask.kind.as_str())?,
@@ -118,7 +83,7 @@ pub(crate) async fn open(State(api): State<ApiState>, call: ApiRequest) -> Answe
 #[utoipa::path(
     get, path = "/v1/accounts/{id}", tag = "accounts", operation_id = "show_account",
     params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
-    responses((status = 200, description = "The account", body = AccountBody)),
+    responses((status = 200, description = "The account", body = AccountResponse)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
@@ -127,45 +92,22 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let found = api.context.replica.read_linearizable(|state| {
         let today = state.now().max(wall).business_day();
         let kept_here = state.link(id).is_none();
-        state.account(id).map(|account| AccountBody::new(account, kept_here, today, state.index()))
+        state.account(id).map(|account| account_response(account, kept_here, today, state.index()))
     });
     let body = found.await.map_err(RequestError::from)?;
     Ok(response::found(&body.ok_or_else(|| Problem::refused(Refusal::AccountNotFound).of_path())?))
-}
-
-/// A change of limits or payment password.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = ChangeAccount, example = json!({ "payment_password": "482913", "daily_limit": "500.00" }))]
-pub(crate) struct ChangeAccountAsk<'a> {
-    /// The present payment password.
-    #[serde(borrow)]
-    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
-    payment_password: Secret<'a>,
-    /// A new payment password; it is one for all accounts of the subscriber.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = Password, pattern = "^[0-9]{6}$")]
-    new_payment_password: Option<Secret<'a>>,
-    /// Most that can be spent in a day, in yuan.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "500.00")]
-    daily_limit: Option<Str<'a>>,
-    /// Most that one payment may be, in yuan.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "200.00")]
-    per_payment_limit: Option<Str<'a>>,
 }
 
 /// Change limits or payment password.
 #[utoipa::path(
     patch, path = "/v1/accounts/{id}", tag = "accounts", operation_id = "change_account",
     params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
-    request_body = ChangeAccountAsk<'_>,
-    responses((status = 200, description = "Changed", body = AccountBody)),
+    request_body = ChangeAccountRequest<'_>,
+    responses((status = 200, description = "Changed", body = AccountResponse)),
 )]
 pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, account) = (call.key()?, call.id()?);
-    let ask: ChangeAccountAsk<'_> = call.json()?;
+    let ask: ChangeAccountRequest<'_> = call.json()?;
     let change = ChangeAccount {
         account,
         password: field::password("payment_password", ask.payment_password.reveal())?,
@@ -186,33 +128,18 @@ pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Ans
     account_answer(&api, StatusCode::OK, &reply.map_err(of_path)?).await
 }
 
-/// A request to freeze an account.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = FreezeAccount)]
-pub(crate) struct FreezeAsk<'a> {
-    /// The payment password.
-    #[serde(borrow)]
-    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
-    payment_password: Secret<'a>,
-    /// Time at which the account is unfrozen automatically; never when not given.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    until: Option<Str<'a>>,
-}
-
 /// Freeze an account (账户冻结).
 ///
 /// A frozen account takes no part in new transactions.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/freeze", tag = "accounts", operation_id = "freeze_account",
     params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
-    request_body = FreezeAsk<'_>,
-    responses((status = 200, description = "Frozen", body = AccountBody)),
+    request_body = FreezeAccountRequest<'_>,
+    responses((status = 200, description = "Frozen", body = AccountResponse)),
 )]
 pub(crate) async fn freeze(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, account): (_, AccountId) = (call.key()?, call.id()?);
-    let ask: FreezeAsk<'_> = call.json()?;
+    let ask: FreezeAccountRequest<'_> = call.json()?;
     let password = field::password("payment_password", ask.payment_password.reveal())?;
     let until: Option<LogTime> = ask.until.as_ref().map(|text| field::time("until", text.as_str())).transpose()?;
     api.admit(account.bits())?;
@@ -220,45 +147,20 @@ pub(crate) async fn freeze(State(api): State<ApiState>, call: ApiRequest) -> Ans
     account_answer(&api, StatusCode::OK, &reply.map_err(of_path)?).await
 }
 
-/// A request to unfreeze an account.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = UnfreezeAccount)]
-pub(crate) struct UnfreezeAsk<'a> {
-    /// The payment password.
-    #[serde(borrow)]
-    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
-    payment_password: Secret<'a>,
-}
-
 /// Unfreeze an account (解冻).
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/unfreeze", tag = "accounts", operation_id = "unfreeze_account",
     params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
-    request_body = UnfreezeAsk<'_>,
-    responses((status = 200, description = "Unfrozen", body = AccountBody)),
+    request_body = UnfreezeAccountRequest<'_>,
+    responses((status = 200, description = "Unfrozen", body = AccountResponse)),
 )]
 pub(crate) async fn unfreeze(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, account): (_, AccountId) = (call.key()?, call.id()?);
-    let ask: UnfreezeAsk<'_> = call.json()?;
+    let ask: UnfreezeAccountRequest<'_> = call.json()?;
     let password = field::password("payment_password", ask.payment_password.reveal())?;
     api.admit(account.bits())?;
     let reply = api.home.unfreeze(call.request(key, &ask), account, password).await;
     account_answer(&api, StatusCode::OK, &reply.map_err(of_path)?).await
-}
-
-/// A request to close an account.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = CloseAccount)]
-pub(crate) struct CloseAsk<'a> {
-    /// The payment password.
-    #[serde(borrow)]
-    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
-    payment_password: Secret<'a>,
-    /// Pays a remaining balance out in cash; the caller must be a cash agent. Without it an account with a balance is not closed.
-    #[serde(default)]
-    pay_out: bool,
 }
 
 /// Close an account (销户).
@@ -267,12 +169,12 @@ pub(crate) struct CloseAsk<'a> {
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/close", tag = "accounts", operation_id = "close_account",
     params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
-    request_body = CloseAsk<'_>,
-    responses((status = 200, description = "Closed", body = AccountBody)),
+    request_body = CloseAccountRequest<'_>,
+    responses((status = 200, description = "Closed", body = AccountResponse)),
 )]
 pub(crate) async fn close(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, account): (_, AccountId) = (call.key()?, call.id()?);
-    let ask: CloseAsk<'_> = call.json()?;
+    let ask: CloseAccountRequest<'_> = call.json()?;
     let password = field::password("payment_password", ask.payment_password.reveal())?;
     let agent = ask.pay_out.then(|| api.cash_agent(&call, account.province())).transpose()?;
     api.admit(account.bits())?;
@@ -299,9 +201,9 @@ pub(crate) async fn account_answer(api: &ApiState, status: StatusCode, reply: &R
         AccountKind::Communication | AccountKind::Bank => false,
     };
     // The view tells what was used on the day of the change, so the same answer can be given again.
-    let mut body = AccountBody::new(&view.account, kept_here, view.account.used_day, reply.index);
+    let mut body = account_response(&view.account, kept_here, view.account.used_day, reply.index);
     if view.paid_out.is_positive() {
-        body = body.paid_out(view.paid_out);
+        body.paid_out = Some(view.paid_out.to_string());
     }
     if status == StatusCode::CREATED {
         return Ok(response::created(&body, reply, &format!("/v1/accounts/{}", view.account.id)));

@@ -1,15 +1,13 @@
 //! Account statements, read back along the account's chain of records.
 
 use axum::extract::State;
-use mpss_core::amount::Yuan;
+use mpss_api_types::{StatementEntry, StatementResponse};
 use mpss_core::request_error::RequestError;
 use mpss_domain::state::journal::{JournalBody, PostingReason, StatementLine};
-use mpss_domain::{AccountId, JournalRecord, LogTime, Money, Msisdn, ProvinceId, RecordPosition, Refusal, SpId};
+use mpss_domain::{AccountId, JournalRecord, LogTime, RecordPosition, Refusal};
 use mpss_http::query::Query;
-use mpss_http::validation::field::{self, Shown};
+use mpss_http::validation::field;
 use mpss_http::{EdgeCode, Problem, response};
-use serde::Serialize;
-use utoipa::ToSchema;
 
 use crate::access::{Route, route};
 use crate::api_request::{Answer, ApiRequest};
@@ -28,87 +26,26 @@ const RECORDS_MAX: usize = 5_000;
 /// Records read at once.
 const RECORDS_AT_ONCE: usize = 128;
 
-/// A page of a statement.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = Statement)]
-pub(crate) struct StatementBody {
-    /// Id of the account.
-    #[schema(value_type = String, example = "A20260101120000000-44-00001")]
-    account_id: Shown<AccountId>,
-    /// The newest entries of the period that are not on a page before, the newest last.
-    entries: Vec<StatementEntry>,
-    /// Leads to the entries before these; absent when there are none.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "82031")]
-    next_cursor: Option<String>,
-    /// Position in the home province's log that this shows.
-    log_index: u64,
-}
-
-/// One line of a statement.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = StatementEntry)]
-pub(crate) struct StatementEntry {
-    /// Time of the entry.
-    #[schema(value_type = String, format = DateTime)]
-    at: Shown<LogTime>,
-    /// `purchase`, `reversal`, `refund`, `top_up`, `pay_out`, `transfer`, `transfer_returned`, `returned`,
-    /// `award` or `correction`.
-    #[schema(example = "purchase")]
-    kind: &'static str,
-    /// Change of the balance, in yuan; negative for a debit.
-    #[schema(value_type = String, example = "-12.30")]
-    amount: Yuan,
-    /// The balance after it, in yuan.
-    #[schema(value_type = String, example = "87.70")]
-    balance: Yuan,
-    /// The order, top-up or transfer it belongs to.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "O20260101120000000-44-00001")]
-    reference: Option<String>,
-    /// The refund, when it is one.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "R20260101120000000-44-00001")]
-    refund_id: Option<String>,
-    /// The other side, when it is a subscriber.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "18987654321")]
-    counterparty: Option<Shown<Msisdn>>,
-    /// The SP, when there is one.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "S20260101120000000-44-00001")]
-    sp_id: Option<Shown<SpId>>,
-    /// The other province, when there is one.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "51")]
-    province: Option<Shown<ProvinceId>>,
-    /// The log entry that moved the money.
-    log_index: u64,
-}
-
-impl StatementEntry {
-    /// The line a record has for `account`, when it has one.
-    fn of(record: &JournalRecord, account: AccountId) -> Option<Self> {
-        let JournalBody::Posted { reason, statement: Some(line), .. } = &record.body else { return None };
-        let StatementLine { amount, balance, counterparty, sp, province, .. } = *line;
-        if line.account != account {
-            return None;
-        }
-        let (kind, reference, refund_id) = reason_in_words(reason)?;
-        let amount: Money = amount;
-        Some(Self {
-            at: Shown(record.at),
-            kind,
-            amount: Yuan(amount),
-            balance: Yuan(balance),
-            reference,
-            refund_id,
-            counterparty: counterparty.map(Shown),
-            sp_id: sp.map(Shown),
-            province: province.map(Shown),
-            log_index: record.position.index(),
-        })
+/// The line a record has for `account`, when it has one.
+fn statement_entry(record: &JournalRecord, account: AccountId) -> Option<StatementEntry> {
+    let JournalBody::Posted { reason, statement: Some(line), .. } = &record.body else { return None };
+    let StatementLine { amount, balance, counterparty, sp, province, .. } = *line;
+    if line.account != account {
+        return None;
     }
+    let (kind, reference, refund_id) = reason_in_words(reason)?;
+    Some(StatementEntry {
+        at: record.at.to_string(),
+        kind: kind.to_owned(),
+        amount: amount.to_string(),
+        balance: balance.to_string(),
+        reference,
+        refund_id,
+        counterparty: counterparty.as_ref().map(ToString::to_string),
+        sp_id: sp.as_ref().map(ToString::to_string),
+        province: province.as_ref().map(ToString::to_string),
+        log_index: record.position.index(),
+    })
 }
 
 /// Kind, reference and refund id of a posting, as callers read them.
@@ -163,7 +100,7 @@ struct Period {
         ("cursor" = Option<String>, Query, description = "`next_cursor` of the page before"),
         ("limit" = Option<u32>, Query, description = "Entries on the page, 1 to 500; 100 when not given"),
     ),
-    responses((status = 200, description = "A page", body = StatementBody)),
+    responses((status = 200, description = "A page", body = StatementResponse)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let query = call.query(&["from", "to", "cursor", "limit"])?;
@@ -179,7 +116,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     }
     let (entries, next) = api.statement(account, cursor.or(newest), &period).await?;
     let next_cursor = next.map(|next| next.number().to_string());
-    Ok(response::found(&StatementBody { account_id: Shown(account), entries, next_cursor, log_index }))
+    Ok(response::found(&StatementResponse { account_id: account.to_string(), entries, next_cursor, log_index }))
 }
 
 impl ApiParts {
@@ -208,7 +145,7 @@ impl ApiParts {
                     break 'pages;
                 }
                 if period.to.is_none_or(|to| record.at < to) {
-                    entries.extend(StatementEntry::of(&record, account));
+                    entries.extend(statement_entry(&record, account));
                 }
             }
         }

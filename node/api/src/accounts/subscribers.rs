@@ -2,9 +2,10 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use mpss_api_types::SubscriberResponse;
 use mpss_core::request_error::RequestError;
 use mpss_domain::accounts::Tier;
-use mpss_domain::{CustomerCode, Msisdn, NumberPlan, ProvinceId, Refusal, Verb, command};
+use mpss_domain::{Msisdn, NumberPlan, Refusal, Verb, command};
 use mpss_http::validation::field::{self, Shown};
 use mpss_http::validation::json::Str;
 use mpss_http::{EdgeCode, Problem, response};
@@ -12,7 +13,7 @@ use mpss_routing::plan_file::operator_name;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::account_response::AccountBody;
+use super::account_response::account_response;
 use crate::access::{Route, route};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
@@ -24,39 +25,11 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-/// A subscriber.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = Subscriber)]
-pub(crate) struct SubscriberBody {
-    /// The number.
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: Shown<Msisdn>,
-    /// Operator that serves the number now.
-    #[schema(example = "china-telecom")]
-    operator: &'static str,
-    /// The home province.
-    #[schema(value_type = String, example = "44")]
-    home_province: Shown<ProvinceId>,
-    /// Unique in the nation.
-    #[schema(value_type = String, example = "4400000000013")]
-    customer_code: Shown<CustomerCode>,
-    /// Real-name tier: `anonymous`, `basic` or `full`.
-    #[schema(example = "basic")]
-    tier: &'static str,
-    /// Language of texts: `zh` or `en`.
-    #[schema(example = "zh")]
-    language: &'static str,
-    /// The newest account of each kind.
-    accounts: Vec<AccountBody>,
-    /// Position in the home province's log that this shows.
-    log_index: u64,
-}
-
 /// Get a subscriber with its accounts.
 #[utoipa::path(
     get, path = "/v1/subscribers/{msisdn}", tag = "accounts", operation_id = "show_subscriber",
     params(("msisdn" = String, Path, description = "The number", example = "18912345678")),
-    responses((status = 200, description = "The subscriber", body = SubscriberBody)),
+    responses((status = 200, description = "The subscriber", body = SubscriberResponse)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
@@ -73,20 +46,21 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
             return Ok(None);
         };
         let accounts = subscriber.accounts.iter().flatten().filter_map(|id| state.account(*id));
-        Ok(Some(SubscriberBody {
-            msisdn: Shown(msisdn),
-            operator: operator_name(belonging.operator),
-            home_province: Shown(belonging.home),
-            customer_code: Shown(subscriber.customer_code),
-            tier: subscriber.tier.name(),
+        Ok(Some(SubscriberResponse {
+            msisdn: msisdn.to_string(),
+            operator: operator_name(belonging.operator).to_owned(),
+            home_province: belonging.home.to_string(),
+            customer_code: subscriber.customer_code.to_string(),
+            tier: subscriber.tier.name().to_owned(),
             language: match subscriber.language {
                 mpss_domain::accounts::Language::Chinese => "zh",
                 mpss_domain::accounts::Language::English => "en",
-            },
+            }
+            .to_owned(),
             accounts: accounts
                 .map(|account| {
                     let kept_here = state.link(account.id).is_none();
-                    AccountBody::new(account, kept_here, now.business_day(), state.index())
+                    account_response(account, kept_here, now.business_day(), state.index())
                 })
                 .collect(),
             log_index: state.index(),

@@ -3,27 +3,27 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use mpss_api_types::{CardTopUpResponse, TopUpRequest};
 use mpss_core::amount::Yuan;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::rails::bank_top_up::BankTopUpStatus;
 use mpss_domain::rails::call::{Call as RailCall, Subject};
 use mpss_domain::rails::recharge::RechargeStatus;
-use mpss_domain::{AccountId, LogTime, Money, Msisdn, Outcome, Refusal, Reply, State as ProvinceState, TopUpId};
+use mpss_domain::{AccountId, LogTime, Money, Outcome, Refusal, Reply, State as ProvinceState, TopUpId};
 use mpss_http::prefer::wait_preferred;
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field::{self, Shown};
-use mpss_http::validation::json::{Secret, Str};
 use mpss_http::{EdgeCode, Problem, response};
 use mpss_secrets::card_cipher::CardPin;
 use mpss_secrets::password::PaymentPassword;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::{of_path, unexpected};
 use crate::access::{Route, route};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::{ApiParts, ApiState};
-use crate::orders::order_response::CallPart;
+use crate::orders::order_response::call_info;
 use crate::orders::preference_applied;
 use crate::rails::{bank_top_up, recharge};
 
@@ -31,44 +31,18 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(make, AccountUse | CashTopUp).masked_for_all(), route!(show, SubscriberLook).forward_by_id::<TopUpId>()]
 }
 
-/// A top-up.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = TopUpAccount, example = json!({ "method": "cash", "amount": "100.00" }))]
-pub(crate) struct TopUpAsk<'a> {
-    /// Payment method: `cash`, `recharge_card`, or `bank_card` for the subscriber's own bank account.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "cash")]
-    pub(crate) method: Str<'a>,
-    /// How much, in yuan; required for cash and for a bank card. What a recharge card is worth is known by its
-    /// platform.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "100.00")]
-    pub(crate) amount: Option<Str<'a>>,
-    /// The recharge card's PIN, 8 to 32 digits; required for a recharge card.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = Password, pattern = "^[0-9]{8,32}$")]
-    pub(crate) card_pin: Option<Secret<'a>>,
-    /// The payment password; required for a bank card.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = Password, pattern = "^[0-9]{6}$")]
-    pub(crate) payment_password: Option<Secret<'a>>,
-}
-
-impl TopUpAsk<'_> {
-    /// Refuses fields that do not belong to this way of topping up.
-    pub(crate) fn only(&self, fields: &[&str], way: &str) -> Result<(), Problem> {
-        let given = [
-            ("amount", self.amount.is_some()),
-            ("card_pin", self.card_pin.is_some()),
-            ("payment_password", self.payment_password.is_some()),
-        ];
-        match given.into_iter().find(|(field, given)| *given && !fields.contains(field)) {
-            None => Ok(()),
-            Some((field, _)) => {
-                let what = format!("does not belong to a top-up {way}");
-                Err(Problem::field(EdgeCode::ConflictingFields, field, what))
-            }
+/// Refuses fields that do not belong to this way of topping up.
+pub(crate) fn only_fields(request: &TopUpRequest<'_>, fields: &[&str], way: &str) -> Result<(), Problem> {
+    let given = [
+        ("amount", request.amount.is_some()),
+        ("card_pin", request.card_pin.is_some()),
+        ("payment_password", request.payment_password.is_some()),
+    ];
+    match given.into_iter().find(|(field, given)| *given && !fields.contains(field)) {
+        None => Ok(()),
+        Some((field, _)) => {
+            let what = format!("does not belong to a top-up {way}");
+            Err(Problem::field(EdgeCode::ConflictingFields, field, what))
         }
     }
 }
@@ -98,61 +72,11 @@ pub(crate) struct TopUpBody {
     log_index: u64,
 }
 
-/// A top-up by recharge card or bank card.
-#[derive(Debug, Clone, Serialize, ToSchema)]
-#[schema(as = CardTopUp)]
-pub(crate) struct CardTopUpBody {
-    /// Its id; names the home province.
-    #[schema(value_type = String, example = "U20260101120000000-44-00001")]
-    top_up_id: Shown<TopUpId>,
-    /// `recharge_card` or `bank_card`.
-    #[schema(example = "recharge_card")]
-    method: &'static str,
-    /// Of a recharge card `checking` or `using`, of a bank card `pending` or `capturing`; then `credited` or `refused`.
-    #[schema(example = "checking")]
-    status: &'static str,
-    /// The account to credit.
-    #[schema(value_type = String, example = "A20260101120000000-44-00001")]
-    account_id: Shown<AccountId>,
-    /// Id of the bank account that is debited; of a bank card only.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "A20260101120000000-44-00002")]
-    bank_account_id: Option<Shown<AccountId>>,
-    /// Number of the account's owner.
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: Shown<Msisdn>,
-    /// Amount in yuan; the card's value once that is known.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "50.00")]
-    amount: Option<Yuan>,
-    /// The balance after it, in yuan, once it is credited.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "150.00")]
-    balance: Option<Yuan>,
-    /// Name of the refusal, when it was refused.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "recharge_card_used")]
-    refused_because: Option<&'static str>,
-    /// Time of the request.
-    #[schema(value_type = String, format = DateTime)]
-    at: Shown<LogTime>,
-    /// When it reached a final status; absent before.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    final_at: Option<Shown<LogTime>>,
-    /// What was asked of the recharge platform or the bank, and when something happens next by itself; in answers to
-    /// GET.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    calls: Vec<CallPart>,
-    /// Position in the home province's log that this shows.
-    log_index: u64,
-}
-
 /// A top-up by card, taken out of the state to be shown.
 #[derive(Debug, Clone)]
 pub(crate) struct Found {
     /// As it was when it was taken; the same for ever after.
-    taken: CardTopUpBody,
+    taken: CardTopUpResponse,
     status: &'static str,
     amount: Money,
     balance: Option<Money>,
@@ -164,17 +88,17 @@ pub(crate) struct Found {
 impl Found {
     fn find(state: &ProvinceState, id: TopUpId) -> Option<Self> {
         let by_recharge_card = state.recharge(id).map(|row| Self {
-            taken: CardTopUpBody {
-                top_up_id: Shown(id),
-                method: "recharge_card",
-                status: RechargeStatus::Checking.name(),
-                account_id: Shown(row.account),
+            taken: CardTopUpResponse {
+                top_up_id: id.to_string(),
+                method: "recharge_card".to_owned(),
+                status: RechargeStatus::Checking.name().to_owned(),
+                account_id: row.account.to_string(),
                 bank_account_id: None,
-                msisdn: Shown(row.msisdn),
+                msisdn: row.msisdn.to_string(),
                 amount: None,
                 balance: None,
                 refused_because: None,
-                at: Shown(row.at),
+                at: row.at.to_string(),
                 final_at: None,
                 calls: Vec::new(),
                 log_index: 0,
@@ -191,17 +115,17 @@ impl Found {
         });
         let by_bank_card = || {
             state.bank_top_up(id).map(|row| Self {
-                taken: CardTopUpBody {
-                    top_up_id: Shown(id),
-                    method: "bank_card",
-                    status: BankTopUpStatus::Pending.name(),
-                    account_id: Shown(row.account),
-                    bank_account_id: Some(Shown(row.bank)),
-                    msisdn: Shown(row.msisdn),
-                    amount: Some(Yuan(row.amount)),
+                taken: CardTopUpResponse {
+                    top_up_id: id.to_string(),
+                    method: "bank_card".to_owned(),
+                    status: BankTopUpStatus::Pending.name().to_owned(),
+                    account_id: row.account.to_string(),
+                    bank_account_id: Some(row.bank.to_string()),
+                    msisdn: row.msisdn.to_string(),
+                    amount: Some(row.amount.to_string()),
                     balance: None,
                     refused_because: None,
-                    at: Shown(row.at),
+                    at: row.at.to_string(),
                     final_at: None,
                     calls: Vec::new(),
                     log_index: 0,
@@ -220,18 +144,18 @@ impl Found {
         by_recharge_card.or_else(by_bank_card)
     }
 
-    fn into_taken(self, log_index: u64) -> CardTopUpBody {
-        CardTopUpBody { log_index, ..self.taken }
+    fn into_taken(self, log_index: u64) -> CardTopUpResponse {
+        CardTopUpResponse { log_index, ..self.taken }
     }
 
-    fn into_now(self, log_index: u64) -> CardTopUpBody {
-        CardTopUpBody {
-            status: self.status,
-            amount: self.amount.is_positive().then_some(Yuan(self.amount)),
-            balance: self.balance.map(Yuan),
-            refused_because: self.refused.map(Refusal::code),
-            final_at: self.final_at.map(|(at, _)| Shown(at)),
-            calls: self.calls.iter().map(CallPart::of).collect(),
+    fn into_now(self, log_index: u64) -> CardTopUpResponse {
+        CardTopUpResponse {
+            status: self.status.to_owned(),
+            amount: self.amount.is_positive().then(|| self.amount.to_string()),
+            balance: self.balance.as_ref().map(ToString::to_string),
+            refused_because: self.refused.map(Refusal::code).map(str::to_owned),
+            final_at: self.final_at.map(|(at, _)| at.to_string()),
+            calls: self.calls.iter().map(call_info).collect(),
             log_index,
             ..self.taken
         }
@@ -265,19 +189,19 @@ const IN_CASH: &str = "in cash";
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/top-ups", tag = "accounts", operation_id = "top_up_account",
     params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
-    request_body = TopUpAsk<'_>,
+    request_body = TopUpRequest<'_>,
     responses(
         (status = 201, description = "Topped up in cash", body = TopUpBody),
-        (status = 202, description = "The recharge card is being checked, or the bank is asked", body = CardTopUpBody),
+        (status = 202, description = "The recharge card is being checked, or the bank is asked", body = CardTopUpResponse),
     ),
 )]
 pub(crate) async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, account): (_, AccountId) = (call.key()?, call.id()?);
-    let ask: TopUpAsk<'_> = call.json()?;
+    let ask: TopUpRequest<'_> = call.json()?;
     let money = ask.amount.as_ref().map(|text| amount("amount", text.as_str())).transpose()?;
     let paid = match field::choice("method", ask.method.as_str(), &METHODS)? {
         Method::Cash => {
-            ask.only(&["amount"], IN_CASH)?;
+            only_fields(&ask, &["amount"], IN_CASH)?;
             let money = needed("amount", money, IN_CASH)?;
             api.cash_agent(&call, account.province())?;
             Paid::Cash(money)
@@ -329,7 +253,7 @@ pub(crate) async fn taken(api: &ApiState, reply: &Reply) -> Answer {
         ("id" = String, Path, description = "The top-up", example = "U20260101120000000-44-00001"),
         ("Prefer" = Option<String>, Header, description = "`wait=N`: wait up to N (at most 60) seconds for a final status", example = "wait=10"),
     ),
-    responses((status = 200, description = "The top-up", body = CardTopUpBody)),
+    responses((status = 200, description = "The top-up", body = CardTopUpResponse)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;

@@ -2,14 +2,12 @@
 //! order, at `/v1/orders`.
 
 use axum::extract::State;
-use mpss_core::amount::Yuan;
+use mpss_api_types::BillResponse;
 use mpss_core::serving::BillStanding;
 use mpss_domain::ProductId;
 use mpss_gateways::sp::BillStatus;
-use mpss_http::validation::field::{self, Shown};
+use mpss_http::validation::field;
 use mpss_http::{Problem, response};
-use serde::Serialize;
-use utoipa::ToSchema;
 
 use crate::access::{Route, route};
 use crate::api_request::{Answer, ApiRequest};
@@ -17,33 +15,6 @@ use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(query, CatalogueRead).forward_by_id::<ProductId>()]
-}
-
-/// A bill as its SP says it is.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = Bill)]
-pub(crate) struct BillBody<'a> {
-    /// The product it is paid with.
-    #[schema(value_type = String, example = "G20260101120000000-44-00001")]
-    product_id: Shown<ProductId>,
-    /// Its number.
-    #[schema(example = "E-2026-10-008650")]
-    bill_number: &'a str,
-    /// `due`, `being_paid` (by an order here), `paid` or `unknown`.
-    #[schema(example = "due")]
-    status: &'static str,
-    /// Amount due in yuan; the order that pays it names the same amount.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "86.50")]
-    amount: Option<Yuan>,
-    /// Name of the customer, as far as the SP shows it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "李*")]
-    payer: Option<String>,
-    /// Billing period, as its SP writes it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "2026-10")]
-    period: Option<String>,
 }
 
 /// Look up a bill (缴费).
@@ -55,7 +26,7 @@ pub(crate) struct BillBody<'a> {
         ("id" = String, Path, description = "The product that pays such bills", example = "G20260101120000000-44-00001"),
         ("number" = String, Query, pattern = "^[!-~]{1,32}$", description = "The bill's number", example = "E-2026-10-008650"),
     ),
-    responses((status = 200, description = "The bill as it stands", body = BillBody<'_>)),
+    responses((status = 200, description = "The bill as it stands", body = BillResponse)),
 )]
 pub(crate) async fn query(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let query = call.query(&["number"])?;
@@ -70,6 +41,13 @@ pub(crate) async fn query(State(api): State<ApiState>, call: ApiRequest) -> Answ
         BillStatus::Paid => "paid",
         BillStatus::Unknown => "unknown",
     };
-    let amount = amount.filter(|_| status == "due").map(Yuan);
-    Ok(response::found(&BillBody { product_id: Shown(id), bill_number: text, status, amount, payer, period }))
+    let amount = amount.filter(|_| status == "due").map(|amount| amount.to_string());
+    Ok(response::found(&BillResponse {
+        product_id: id.to_string(),
+        bill_number: text.to_owned(),
+        status: status.to_owned(),
+        amount,
+        payer,
+        period,
+    }))
 }

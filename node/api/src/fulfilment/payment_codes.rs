@@ -2,13 +2,13 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
-use mpss_core::amount::Yuan;
+use mpss_api_types::{OrderResponse, PaymentCodeRequest, PaymentCodeResponse};
 use mpss_core::home::IssueCode;
 use mpss_core::serving::OrderByCode;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::{AccountId, LogTime, Outcome, ProductId};
+use mpss_domain::{AccountId, Outcome, ProductId};
 use mpss_http::validation::amount::amount;
-use mpss_http::validation::field::{self, QUANTITY_MAX, Shown};
+use mpss_http::validation::field::{self, QUANTITY_MAX};
 use mpss_http::validation::json::{Secret, Str};
 use mpss_http::{EdgeCode, Problem, response};
 use mpss_secrets::code_digits::CodeDigits;
@@ -19,45 +19,9 @@ use crate::access::{Route, route};
 use crate::accounts::{of_path, unexpected};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
-use crate::orders::order_response::OrderBody;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(issue, AccountUse).forward_by_id::<AccountId>(), route!(place, AccountUse)]
-}
-
-/// A request for a payment code.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = IssuePaymentCode)]
-pub(crate) struct CodeAsk<'a> {
-    /// Six digits.
-    #[serde(borrow)]
-    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
-    payment_password: Secret<'a>,
-    /// The most that it pays, in yuan.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "20.00")]
-    amount: Str<'a>,
-}
-
-/// A code.
-#[derive(Serialize, ToSchema)]
-#[schema(as = PaymentCode)]
-pub(crate) struct CodeBody {
-    /// Sixteen digits, the first two of which name the home province.
-    #[schema(value_type = String, format = Password, example = "514401234567890124")]
-    payment_code: String,
-    /// The account it debits.
-    #[schema(value_type = String, example = "A20260101120000000-44-00001")]
-    account_id: Shown<AccountId>,
-    /// The most that it pays, in yuan.
-    #[schema(value_type = String, example = "20.00")]
-    amount: Yuan,
-    /// From then on it is not good.
-    #[schema(value_type = String, format = DateTime)]
-    until: Shown<LogTime>,
-    /// Position in the home province's log.
-    log_index: u64,
 }
 
 /// Issue a one-time payment code (付费码).
@@ -66,12 +30,12 @@ pub(crate) struct CodeBody {
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/payment-codes", tag = "accounts", operation_id = "issue_payment_code",
     params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
-    request_body = CodeAsk<'_>,
-    responses((status = 201, description = "The code", body = CodeBody)),
+    request_body = PaymentCodeRequest<'_>,
+    responses((status = 201, description = "The code", body = PaymentCodeResponse)),
 )]
 pub(crate) async fn issue(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, account): (_, AccountId) = (call.key()?, call.id()?);
-    let ask: CodeAsk<'_> = call.json()?;
+    let ask: PaymentCodeRequest<'_> = call.json()?;
     let issue = IssueCode {
         account,
         amount: amount("amount", ask.amount.as_str())?,
@@ -90,11 +54,11 @@ pub(crate) async fn issue(State(api): State<ApiState>, call: ApiRequest) -> Answ
     }
     // Sealed with a key that this node has not: it can not be shown here.
     let digits = safe.open_code(view.account, &view.sealed).map_err(|_| Problem::edge(EdgeCode::OutcomeUnknown))?;
-    let body = CodeBody {
+    let body = PaymentCodeResponse {
         payment_code: digits.reveal().to_owned(),
-        account_id: Shown(view.account),
-        amount: Yuan(view.amount),
-        until: Shown(view.until),
+        account_id: view.account.to_string(),
+        amount: view.amount.to_string(),
+        until: view.until.to_string(),
         log_index: reply.index,
     };
     Ok(response::changed(StatusCode::CREATED, &body, &reply))
@@ -128,7 +92,7 @@ pub(crate) struct OrderAsk<'a> {
 #[utoipa::path(
     post, path = "/v1/pay-per-use/orders", tag = "orders", operation_id = "place_order_by_code",
     request_body = OrderAsk<'_>,
-    responses((status = 201, description = "Taken", body = OrderBody<'_>)),
+    responses((status = 201, description = "Taken", body = OrderResponse)),
 )]
 pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;

@@ -5,14 +5,15 @@
 use axum::extract::State;
 use axum::http::header::CACHE_CONTROL;
 use axum::http::{HeaderValue, StatusCode};
+use mpss_api_types::{CardsResponse, RevealCardsRequest, RevealedCard};
 use mpss_core::request_error::RequestError;
 use mpss_domain::fulfilment::pin_cards::card::{CardLine, CardNumber, CardResult, NewCard};
-use mpss_domain::{BusinessDay, LogTime, OrderId, Outcome, ProductId, Refusal, State as ProvinceState, Verb, command};
+use mpss_domain::{OrderId, Outcome, ProductId, Refusal, State as ProvinceState, Verb, command};
 use mpss_http::validation::field::{self, Shown};
 use mpss_http::validation::json::{Secret, Str};
 use mpss_http::{EdgeCode, Problem, response};
 use mpss_secrets::card_cipher::{CardCipher, CardPin};
-use serde::{Deserialize, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
@@ -196,65 +197,18 @@ pub(crate) async fn stock(State(api): State<ApiState>, call: ApiRequest) -> Answ
     Ok(response::found(&body))
 }
 
-/// A request to reveal the cards of an order.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = RevealCards)]
-pub(crate) struct RevealAsk<'a> {
-    /// The buyer.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: Str<'a>,
-}
-
-/// The cards of an order.
-#[derive(Serialize, ToSchema)]
-#[schema(as = CardsShown)]
-pub(crate) struct ShownBody {
-    /// The order.
-    #[schema(value_type = String, example = "O20260101120000000-44-00001")]
-    order_id: Shown<OrderId>,
-    /// When they were shown for the first time; from then on the order can not be undone.
-    #[schema(value_type = String, format = DateTime)]
-    shown_at: Shown<LogTime>,
-    /// The cards; the same whenever they are asked for.
-    cards: Vec<CardPart>,
-    /// Position in the province's log.
-    log_index: u64,
-}
-
-/// A card as its buyer sees it.
-#[derive(Serialize, ToSchema)]
-#[schema(as = Card)]
-pub(crate) struct CardPart {
-    /// Its number.
-    #[schema(value_type = String, example = "8888123456789012")]
-    number: Shown<CardNumber>,
-    /// Its PIN.
-    #[schema(value_type = String, format = Password, example = "730955118842907716")]
-    #[serde(serialize_with = "in_the_clear")]
-    pin: CardPin,
-    /// Expiry date: the last valid day, in China.
-    #[schema(value_type = String, format = Date, example = "2027-12-31")]
-    expires: Shown<BusinessDay>,
-}
-
-fn in_the_clear<S: Serializer>(pin: &CardPin, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.serialize_str(pin.reveal())
-}
-
 /// Reveal the PINs of an order to its buyer.
 ///
 /// From the first time on the order can be neither reversed nor refunded; asking again shows the same cards.
 #[utoipa::path(
     post, path = "/v1/orders/{id}/cards", tag = "orders", operation_id = "reveal_cards",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
-    request_body = RevealAsk<'_>,
-    responses((status = 200, description = "The cards", body = ShownBody)),
+    request_body = RevealCardsRequest<'_>,
+    responses((status = 200, description = "The cards", body = CardsResponse)),
 )]
 pub(crate) async fn reveal(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);
-    let ask: RevealAsk<'_> = call.json()?;
+    let ask: RevealCardsRequest<'_> = call.json()?;
     let buyer = field::msisdn("msisdn", ask.msisdn.as_str())?;
     api.admit(buyer.number())?;
     let safe = api.pin_safe()?;
@@ -268,21 +222,26 @@ pub(crate) async fn reveal(State(api): State<ApiState>, call: ApiRequest) -> Ans
     };
     let seen = api.context.replica.read_at(reply.index, look).await;
     let (shown_at, cards) = seen.map_err(|_| Problem::edge(EdgeCode::OutcomeUnknown))??;
-    let body = ShownBody { order_id: Shown(id), shown_at: Shown(shown_at), cards, log_index: reply.index };
+    let body =
+        CardsResponse { order_id: id.to_string(), shown_at: shown_at.to_string(), cards, log_index: reply.index };
     let mut response = response::changed(StatusCode::OK, &body, &reply);
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     Ok(response)
 }
 
 /// The cards of an order with their PINs; none for an order that has none.
-fn open(state: &ProvinceState, order: OrderId, safe: &CardCipher) -> Result<Vec<CardPart>, Problem> {
+fn open(state: &ProvinceState, order: OrderId, safe: &CardCipher) -> Result<Vec<RevealedCard>, Problem> {
     let cards = state.cards_of(order).unwrap_or_default();
     let opened = cards.into_iter().map(|card| {
         let pin = safe.open(card.product, card.number, &card.pin).map_err(|error| {
             tracing::error!(%order, card = card.number.masked(), %error, "a card cannot be shown");
             Problem::detailed(EdgeCode::Internal, "a card cannot be opened by this node")
         })?;
-        Ok(CardPart { number: Shown(card.number), pin, expires: Shown(card.expires) })
+        Ok(RevealedCard {
+            number: card.number.to_string(),
+            pin: pin.reveal().to_owned(),
+            expires: card.expires.to_string(),
+        })
     });
     opened.collect()
 }

@@ -2,11 +2,12 @@
 //! receipt (product specification §3).
 
 use axum::extract::State;
+use mpss_api_types::{OrderResponse, OrderShipment, ReceiptRequest};
 use mpss_domain::base::ids::TrackingNumber;
 use mpss_domain::fulfilment::shipping;
 use mpss_domain::fulfilment::shipping::{Recipient, Sent, Shipment};
-use mpss_domain::{LogTime, OrderId, Verb, command};
-use mpss_http::validation::field::{self, Shown};
+use mpss_domain::{OrderId, Verb, command};
+use mpss_http::validation::field;
 use mpss_http::validation::json::Str;
 use mpss_http::validation::text;
 use mpss_http::{EdgeCode, Problem};
@@ -16,7 +17,6 @@ use utoipa::ToSchema;
 use crate::access::{Route, route};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
-use crate::orders::order_response::OrderBody;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
@@ -25,41 +25,14 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-/// The goods of an order.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = Shipment)]
-pub(crate) struct ShipmentPart {
-    /// `not_shipped`, `shipped` or `received`.
-    #[schema(example = "shipped")]
-    status: &'static str,
-    /// The carrier's name.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "顺丰")]
-    carrier: Option<String>,
-    /// The carrier's tracking number.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "SF1020304050607")]
-    tracking_number: Option<Shown<TrackingNumber>>,
-    /// Time of shipment.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    shipped_at: Option<Shown<LogTime>>,
-    /// Time of receipt.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    received_at: Option<Shown<LogTime>>,
-}
-
-impl ShipmentPart {
-    pub(crate) fn of(row: &Shipment) -> Self {
-        let sent = row.sent.as_ref();
-        Self {
-            status: row.name(),
-            carrier: sent.map(|sent| sent.carrier.clone()),
-            tracking_number: sent.map(|sent: &Sent| Shown(sent.tracking)),
-            shipped_at: sent.map(|sent| Shown(sent.at)),
-            received_at: row.received_at.map(Shown),
-        }
+pub(crate) fn order_shipment(row: &Shipment) -> OrderShipment {
+    let sent = row.sent.as_ref();
+    OrderShipment {
+        status: row.name().to_owned(),
+        carrier: sent.map(|sent| sent.carrier.clone()),
+        tracking_number: sent.map(|sent: &Sent| sent.tracking.to_string()),
+        shipped_at: sent.map(|sent| sent.at.to_string()),
+        received_at: row.received_at.as_ref().map(ToString::to_string),
     }
 }
 
@@ -108,7 +81,7 @@ pub(crate) struct ShipmentAsk<'a> {
     post, path = "/v1/orders/{id}/shipment", tag = "orders", operation_id = "record_shipment",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
     request_body = ShipmentAsk<'_>,
-    responses((status = 200, description = "Shipped", body = OrderBody<'_>)),
+    responses((status = 200, description = "Shipped", body = OrderResponse)),
 )]
 pub(crate) async fn ship(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);
@@ -120,29 +93,18 @@ pub(crate) async fn ship(State(api): State<ApiState>, call: ApiRequest) -> Answe
     api.order_changed(&reply, id).await
 }
 
-/// Confirmation of receipt by the buyer.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = RecordReceipt)]
-pub(crate) struct ReceiptAsk<'a> {
-    /// The buyer.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: Str<'a>,
-}
-
 /// Confirm receipt of an order.
 ///
 /// By the buyer. Without it the goods count as received after 15 days.
 #[utoipa::path(
     post, path = "/v1/orders/{id}/receipt", tag = "orders", operation_id = "record_receipt",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
-    request_body = ReceiptAsk<'_>,
-    responses((status = 200, description = "Received", body = OrderBody<'_>)),
+    request_body = ReceiptRequest<'_>,
+    responses((status = 200, description = "Received", body = OrderResponse)),
 )]
 pub(crate) async fn receive(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);
-    let ask: ReceiptAsk<'_> = call.json()?;
+    let ask: ReceiptRequest<'_> = call.json()?;
     let buyer = field::msisdn("msisdn", ask.msisdn.as_str())?;
     let verb = Verb::RecordReceipt(command::RecordReceipt { order: id, buyer });
     let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;

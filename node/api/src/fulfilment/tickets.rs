@@ -3,6 +3,7 @@
 use axum::extract::State;
 use axum::http::header::CACHE_CONTROL;
 use axum::http::{HeaderValue, StatusCode};
+use mpss_api_types::{IssuedTicket, TicketsResponse};
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
@@ -24,46 +25,12 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(show, OwnUse).forward_by_id::<OrderId>(), route!(check, TicketCheck)]
 }
 
-/// The tickets of an order.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = Tickets)]
-pub(crate) struct TicketsBody {
-    /// The order.
-    #[schema(value_type = String, example = "O20260101120000000-44-00001")]
-    order_id: Shown<OrderId>,
-    /// One for each piece, the first at place 1.
-    tickets: Vec<TicketPart>,
-    /// Position in the province's log that this shows.
-    log_index: u64,
-}
-
-/// A ticket as its buyer sees it.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = Ticket)]
-pub(crate) struct TicketPart {
-    /// Its place in the order.
-    #[schema(example = 1)]
-    place: u32,
-    /// The ticket code for the gate. Whoever has it may enter.
-    #[schema(example = "03D8-T8GA-0001-3000-2W5E-YC3M-6Z0R-Q7BK")]
-    code: String,
-    /// `valid`, `checked`, `refunded` or `reversed`.
-    #[schema(example = "valid")]
-    status: &'static str,
-    /// When it was checked.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    checked_at: Option<Shown<LogTime>>,
-}
-
-impl TicketPart {
-    fn of(id: TicketId, ticket: Ticket, pen: &TicketSigner) -> Self {
-        let checked_at = match ticket {
-            Ticket::Checked { at, .. } => Some(Shown(at)),
-            _ => None,
-        };
-        Self { place: id.place, code: pen.sign(id), status: ticket.name(), checked_at }
-    }
+fn issued_ticket(id: TicketId, ticket: Ticket, pen: &TicketSigner) -> IssuedTicket {
+    let checked_at = match ticket {
+        Ticket::Checked { at, .. } => Some(at.to_string()),
+        _ => None,
+    };
+    IssuedTicket { place: id.place, code: pen.sign(id), status: ticket.name().to_owned(), checked_at }
 }
 
 /// List the tickets of an order.
@@ -75,7 +42,7 @@ impl TicketPart {
         ("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001"),
         ("msisdn" = String, Query, description = "The buyer", example = "18912345678"),
     ),
-    responses((status = 200, description = "The tickets", body = TicketsBody)),
+    responses((status = 200, description = "The tickets", body = TicketsResponse)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let query = call.query(&["msisdn"])?;
@@ -90,12 +57,12 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
         }
         let tickets = state.tickets_of(id).unwrap_or_default();
         let parts =
-            (1_u32..).zip(tickets).map(|(place, ticket)| TicketPart::of(TicketId { order: id, place }, *ticket, pen));
+            (1_u32..).zip(tickets).map(|(place, ticket)| issued_ticket(TicketId { order: id, place }, *ticket, pen));
         Ok((parts.collect(), state.index()))
     };
     let found = api.context.replica.read_linearizable_about(id, look).await.map_err(RequestError::from)?;
     let (tickets, log_index) = found.map_err(|refusal| Problem::refused(refusal).of_path())?;
-    let mut response = response::found(&TicketsBody { order_id: Shown(id), tickets, log_index });
+    let mut response = response::found(&TicketsResponse { order_id: id.to_string(), tickets, log_index });
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     Ok(response)
 }

@@ -1,6 +1,7 @@
 //! Purchases by the thousand.
 
 use axum::extract::State;
+use mpss_api_types::PlaceOrderRequest;
 use mpss_core::caller::CallerRequest;
 use mpss_core::serving::PlaceOrder;
 use mpss_domain::base::ids::IssuedId;
@@ -11,7 +12,7 @@ use mpss_http::{EdgeCode, Problem};
 use mpss_routing::PeerReply;
 use serde::Deserialize;
 
-use super::PlaceOrderAsk;
+use super::validate_order;
 use crate::access::{Route, route};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
@@ -21,7 +22,7 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(place, AccountUse)]
 }
 
-batch::described!(OrderBatch of OrderBatchRequest with PlaceOrderAsk);
+batch::described!(OrderBatch of OrderBatchRequest with PlaceOrderRequest);
 
 /// Place up to 1 000 orders.
 ///
@@ -54,8 +55,8 @@ impl Kind for Orders {
     type Ask = Order;
 
     fn read(api: &ApiState, line: &Line<'_>) -> Result<(Msisdn, Order), Problem> {
-        let ask: PlaceOrderAsk<'_> = line.json()?;
-        let order = ask.understood(api.here())?;
+        let ask: PlaceOrderRequest<'_> = line.json()?;
+        let order = validate_order(&ask, api.here())?;
         api.admit(order.msisdn.number())?;
         Ok(match api.elsewhere(order.product.province()) {
             Some(province) => (order.msisdn, Order::Elsewhere(Box::new(line.alone()), province)),

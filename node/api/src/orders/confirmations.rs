@@ -3,13 +3,10 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
-use mpss_core::amount::Yuan;
-use mpss_domain::{OrderId, Outcome};
-use mpss_http::validation::field::{self, Shown};
-use mpss_http::validation::json::{Secret, Str};
+use mpss_api_types::{ConfirmOrderRequest, ConfirmationResponse};
+use mpss_domain::Outcome;
+use mpss_http::validation::field;
 use mpss_http::{EdgeCode, Problem, response};
-use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
 use crate::access::{Route, route};
 use crate::accounts::unexpected;
@@ -20,45 +17,6 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(confirm, AccountUse)]
 }
 
-/// A subscriber's word.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = Confirm)]
-pub(crate) struct ConfirmAsk<'a> {
-    /// The subscriber's number.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: Str<'a>,
-    /// The six digits of the text.
-    #[serde(borrow)]
-    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
-    code: Secret<'a>,
-    /// `agree` or `refuse`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "agree")]
-    decision: Str<'a>,
-}
-
-/// Result of a subscriber's reply to a purchase confirmation.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = Confirmed)]
-pub(crate) struct ConfirmedBody {
-    /// The order it was about.
-    #[schema(value_type = String, example = "O20260101120000000-44-00001")]
-    order_id: Shown<OrderId>,
-    /// Title of the product.
-    #[schema(example = "双色球")]
-    title: String,
-    /// Amount in yuan.
-    #[schema(value_type = String, example = "12.30")]
-    amount: Yuan,
-    /// `agree`: it is paid, set aside, or being asked of the system that holds the money; `refuse`: it is declined.
-    #[schema(example = "agree")]
-    decision: &'static str,
-    /// Position in the home province's log.
-    log_index: u64,
-}
-
 const DECISIONS: [(&str, bool); 2] = [("agree", true), ("refuse", false)];
 
 /// Confirm or decline a purchase (二次确认).
@@ -66,12 +24,12 @@ const DECISIONS: [(&str, bool); 2] = [("agree", true), ("refuse", false)];
 /// By the code of the text that asked. Three wrong codes decline every purchase that the subscriber is asked about.
 #[utoipa::path(
     post, path = "/v1/confirmations", tag = "orders", operation_id = "confirm_purchase",
-    request_body = ConfirmAsk<'_>,
-    responses((status = 201, description = "Noted", body = ConfirmedBody)),
+    request_body = ConfirmOrderRequest<'_>,
+    responses((status = 201, description = "Noted", body = ConfirmationResponse)),
 )]
 pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;
-    let ask: ConfirmAsk<'_> = call.json()?;
+    let ask: ConfirmOrderRequest<'_> = call.json()?;
     let msisdn = field::msisdn("msisdn", ask.msisdn.as_str())?;
     let code = code_of(ask.code.reveal())?;
     let agreed = field::choice("decision", ask.decision.as_str(), &DECISIONS)?;
@@ -82,11 +40,11 @@ pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> An
     // Another code under the same request id is another request.
     let reply = api.home.confirm(call.request(key, &(&ask, code)), msisdn, code, agreed).await?;
     let Outcome::ConfirmationReply(word) = &reply.outcome else { return Err(unexpected(&reply)) };
-    let body = ConfirmedBody {
-        order_id: Shown(word.order),
+    let body = ConfirmationResponse {
+        order_id: word.order.to_string(),
         title: word.title.clone(),
-        amount: Yuan(word.amount),
-        decision: if word.agreed { "agree" } else { "refuse" },
+        amount: word.amount.to_string(),
+        decision: if word.agreed { "agree" } else { "refuse" }.to_owned(),
         log_index: reply.index,
     };
     Ok(response::changed(StatusCode::CREATED, &body, &reply))

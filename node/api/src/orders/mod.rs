@@ -5,6 +5,7 @@ use std::time::Duration;
 use axum::extract::State;
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::Response;
+use mpss_api_types::{OrderResponse, PlaceOrderRequest, RefundOrderRequest, ReverseOrderRequest};
 use mpss_core::request_error::RequestError;
 use mpss_core::serving::{PlaceOrder, PurchaseKind};
 use mpss_domain::cold::Name;
@@ -17,14 +18,14 @@ use mpss_domain::{
 use mpss_http::prefer::{preferences, wait_preferred};
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field::{self, QUANTITY_MAX};
-use mpss_http::validation::json::{Secret, Str};
+use mpss_http::validation::json::Str;
 use mpss_http::validation::text;
 use mpss_http::{EdgeCode, Problem, response};
 use mpss_secrets::password::PaymentPassword;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use self::order_response::{OrderBody, OrderFound, RefundPart};
+use self::order_response::{OrderFound, RefundPart};
 use crate::access::{Route, route};
 use crate::accounts::{of_path, unexpected};
 use crate::api_request::{Answer, ApiRequest};
@@ -49,149 +50,77 @@ pub(super) fn routes() -> Vec<Route> {
 /// Says that the preference was understood (RFC 7240).
 const PREFERENCE_APPLIED: HeaderName = HeaderName::from_static("preference-applied");
 
-/// A purchase.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = PlaceOrder, example = json!({
-    "msisdn": "18912345678", "product_id": "G20260101120000000-44-00001", "quantity": 1, "payment_password": "482913", "channel": "app"
-}))]
-pub(crate) struct PlaceOrderAsk<'a> {
-    /// The buyer's number.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: Str<'a>,
-    /// Id of the product.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "G20260101120000000-44-00001")]
-    product_id: Str<'a>,
-    /// Quantity.
-    #[schema(minimum = 1, maximum = 1000, example = 1)]
-    quantity: u32,
-    /// The account to debit, by id, or
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "A20260101120000000-44-00001")]
-    account_id: Option<Str<'a>>,
-    /// by kind: `virtual` (when neither is given), `communication` or `bank`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "virtual")]
-    account_kind: Option<Str<'a>>,
-    /// Six digits. A bill goes without, up to a smaller amount, once one of the same customer was paid with it.
-    #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = Password, pattern = "^[0-9]{6}$")]
-    payment_password: Option<Secret<'a>>,
-    /// Without the password: the buyer is sent a text with a code, and `POST /v1/confirmations`, or the answer by text,
-    /// pays.
-    #[serde(default, skip_serializing_if = "is_not_set")]
-    #[schema(example = false)]
-    confirm_by_sms: bool,
-    /// The door it came through: `web`, `wap`, `sms`, `ivr` or `app`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "app")]
-    channel: Str<'a>,
-    /// The province the buyer is in now; the province of the node that is asked when not given.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "44")]
-    location: Option<Str<'a>>,
-    /// The bill it pays, for a product of application `bill_payment`; with it
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, pattern = "^[!-~]{1,32}$", example = "E-2026-10-008650")]
-    bill_number: Option<Str<'a>>,
-    /// the amount due, in yuan, as the payer was shown it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "86.50")]
-    bill_amount: Option<Str<'a>>,
-    /// Recipient of the goods, for a product of application `shopping`: name,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, max_length = 64, example = "王芳")]
-    recipient_name: Option<Str<'a>>,
-    /// telephone number
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, max_length = 20, example = "02088886666")]
-    recipient_phone: Option<Str<'a>>,
-    /// and address.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, max_length = 200, example = "广州市天河区五山路381号")]
-    recipient_address: Option<Str<'a>>,
+/// The purchase, of a buyer who is in `asked_at` unless it says otherwise.
+pub(super) fn validate_order(request: &PlaceOrderRequest<'_>, asked_at: ProvinceId) -> Result<PlaceOrder, Problem> {
+    let account = match (&request.account_id, &request.account_kind) {
+        (Some(_), Some(_)) => {
+            let what = "name the account by account_id or by account_kind, not both";
+            return Err(Problem::field(EdgeCode::ConflictingFields, "account_kind", what));
+        }
+        (Some(id), None) => AccountSelector::Id(field::id("account_id", id.as_str())?),
+        (None, Some(kind)) => AccountSelector::Kind(field::account_kind("account_kind", kind.as_str())?),
+        (None, None) => AccountSelector::Kind(AccountKind::StoredValue),
+    };
+    Ok(PlaceOrder {
+        msisdn: field::msisdn("msisdn", request.msisdn.as_str())?,
+        product: field::id::<ProductId>("product_id", request.product_id.as_str())?,
+        quantity: field::within("quantity", request.quantity, 1..=QUANTITY_MAX)?,
+        account,
+        password: payment_password(request)?,
+        channel: field::choice("channel", request.channel.as_str(), &CHANNELS)?,
+        location: (request.location.as_ref())
+            .map_or(Ok(asked_at), |province| field::province("location", province.as_str()))?,
+        with: purchase_kind(request)?,
+    })
 }
 
-impl PlaceOrderAsk<'_> {
-    /// The purchase, of a buyer who is in `asked_at` unless it says otherwise.
-    pub(super) fn understood(&self, asked_at: ProvinceId) -> Result<PlaceOrder, Problem> {
-        let account = match (&self.account_id, &self.account_kind) {
-            (Some(_), Some(_)) => {
-                let what = "name the account by account_id or by account_kind, not both";
-                return Err(Problem::field(EdgeCode::ConflictingFields, "account_kind", what));
-            }
-            (Some(id), None) => AccountSelector::Id(field::id("account_id", id.as_str())?),
-            (None, Some(kind)) => AccountSelector::Kind(field::account_kind("account_kind", kind.as_str())?),
-            (None, None) => AccountSelector::Kind(AccountKind::StoredValue),
-        };
-        Ok(PlaceOrder {
-            msisdn: field::msisdn("msisdn", self.msisdn.as_str())?,
-            product: field::id::<ProductId>("product_id", self.product_id.as_str())?,
-            quantity: field::within("quantity", self.quantity, 1..=QUANTITY_MAX)?,
-            account,
-            password: self.password()?,
-            channel: field::choice("channel", self.channel.as_str(), &CHANNELS)?,
-            location: (self.location.as_ref())
-                .map_or(Ok(asked_at), |province| field::province("location", province.as_str()))?,
-            with: self.with()?,
-        })
-    }
-
-    fn with(&self) -> Result<PurchaseKind, Problem> {
-        let parts = [&self.recipient_name, &self.recipient_phone, &self.recipient_address].map(Option::as_ref);
-        let [name, phone, address] = parts;
-        match (self.bill()?, shipping::recipient(name, phone, address)?) {
-            (None, None) if self.confirm_by_sms => Ok(PurchaseKind::Consent { reserve: false }),
-            (_, _) if self.confirm_by_sms => {
-                let what = "neither a bill nor a recipient goes with it";
-                Err(Problem::field(EdgeCode::ConflictingFields, "confirm_by_sms", what))
-            }
-            (None, None) => Ok(PurchaseKind::Nothing),
-            (Some(bill), None) => Ok(PurchaseKind::Bill(bill)),
-            (None, Some(to)) => Ok(PurchaseKind::Recipient(to)),
-            (Some(_), Some(_)) => {
-                let what = "a bill is not sent to anybody";
-                Err(Problem::field(EdgeCode::ConflictingFields, "recipient_name", what))
-            }
+fn purchase_kind(request: &PlaceOrderRequest<'_>) -> Result<PurchaseKind, Problem> {
+    let parts = [&request.recipient_name, &request.recipient_phone, &request.recipient_address].map(Option::as_ref);
+    let [name, phone, address] = parts;
+    match (bill_of(request)?, shipping::recipient(name, phone, address)?) {
+        (None, None) if request.confirm_by_sms => Ok(PurchaseKind::Consent { reserve: false }),
+        (_, _) if request.confirm_by_sms => {
+            let what = "neither a bill nor a recipient goes with it";
+            Err(Problem::field(EdgeCode::ConflictingFields, "confirm_by_sms", what))
         }
-    }
-
-    fn password(&self) -> Result<Option<PaymentPassword>, Problem> {
-        match &self.payment_password {
-            Some(_) if self.confirm_by_sms => {
-                let what = "either payment_password or confirm_by_sms";
-                Err(Problem::field(EdgeCode::ConflictingFields, "confirm_by_sms", what))
-            }
-            None if self.confirm_by_sms => Ok(None),
-            Some(password) => field::password("payment_password", password.reveal()).map(Some),
-            None if self.bill_number.is_some() => Ok(None),
-            None => {
-                let what = "only a bill goes without the payment password";
-                Err(Problem::field(EdgeCode::MissingField, "payment_password", what))
-            }
-        }
-    }
-
-    fn bill(&self) -> Result<Option<Bill>, Problem> {
-        let missing = |field| Problem::field(EdgeCode::MissingField, field, "a bill has a number and an amount");
-        match (&self.bill_number, &self.bill_amount) {
-            (None, None) => Ok(None),
-            (Some(_), None) => Err(missing("bill_amount")),
-            (None, Some(_)) => Err(missing("bill_number")),
-            (Some(number), Some(due)) => {
-                let number = field::id("bill_number", number.as_str())?;
-                // Whose it is, is for its SP to say.
-                Ok(Some(Bill { number, amount: amount("bill_amount", due.as_str())?, customer: None }))
-            }
+        (None, None) => Ok(PurchaseKind::Nothing),
+        (Some(bill), None) => Ok(PurchaseKind::Bill(bill)),
+        (None, Some(to)) => Ok(PurchaseKind::Recipient(to)),
+        (Some(_), Some(_)) => {
+            let what = "a bill is not sent to anybody";
+            Err(Problem::field(EdgeCode::ConflictingFields, "recipient_name", what))
         }
     }
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks so")]
-fn is_not_set(flag: &bool) -> bool {
-    !flag
+fn payment_password(request: &PlaceOrderRequest<'_>) -> Result<Option<PaymentPassword>, Problem> {
+    match &request.payment_password {
+        Some(_) if request.confirm_by_sms => {
+            let what = "either payment_password or confirm_by_sms";
+            Err(Problem::field(EdgeCode::ConflictingFields, "confirm_by_sms", what))
+        }
+        None if request.confirm_by_sms => Ok(None),
+        Some(password) => field::password("payment_password", password.reveal()).map(Some),
+        None if request.bill_number.is_some() => Ok(None),
+        None => {
+            let what = "only a bill goes without the payment password";
+            Err(Problem::field(EdgeCode::MissingField, "payment_password", what))
+        }
+    }
+}
+
+fn bill_of(request: &PlaceOrderRequest<'_>) -> Result<Option<Bill>, Problem> {
+    let missing = |field| Problem::field(EdgeCode::MissingField, field, "a bill has a number and an amount");
+    match (&request.bill_number, &request.bill_amount) {
+        (None, None) => Ok(None),
+        (Some(_), None) => Err(missing("bill_amount")),
+        (None, Some(_)) => Err(missing("bill_number")),
+        (Some(number), Some(due)) => {
+            let number = field::id("bill_number", number.as_str())?;
+            // Whose it is, is for its SP to say.
+            Ok(Some(Bill { number, amount: amount("bill_amount", due.as_str())?, customer: None }))
+        }
+    }
 }
 
 const CHANNELS: [(&str, Channel); 5] = [
@@ -208,15 +137,15 @@ const CHANNELS: [(&str, Channel); 5] = [
 /// the order's id and status, which is cheaper for both sides.
 #[utoipa::path(
     post, path = "/v1/orders", tag = "orders", operation_id = "place_order",
-    request_body = PlaceOrderAsk<'_>,
-    responses((status = 201, description = "Taken", body = OrderBody<'_>)),
+    request_body = PlaceOrderRequest<'_>,
+    responses((status = 201, description = "Taken", body = OrderResponse)),
 )]
 pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;
-    let ask: PlaceOrderAsk<'_> = call.json()?;
+    let ask: PlaceOrderRequest<'_> = call.json()?;
     // A node that passes an order on says where it was asked; the body stays as it came, so that the
     // same request is the same wherever it is repeated.
-    let order = ask.understood(call.forwarded_by().unwrap_or_else(|| api.here()))?;
+    let order = validate_order(&ask, call.forwarded_by().unwrap_or_else(|| api.here()))?;
     api.admit(order.msisdn.number())?;
     if let Some(elsewhere) = api.elsewhere(order.product.province()) {
         return api.forward(&call, elsewhere).await;
@@ -241,7 +170,7 @@ pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Answ
         ("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001"),
         ("Prefer" = Option<String>, Header, description = "`wait=N`: wait up to N (at most 60) seconds for a final status", example = "wait=10"),
     ),
-    responses((status = 200, description = "The order", body = OrderBody<'_>)),
+    responses((status = 200, description = "The order", body = OrderResponse)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
@@ -261,59 +190,33 @@ pub(super) fn preference_applied(response: &mut Response, wait: Duration) {
     response.headers_mut().insert(PREFERENCE_APPLIED, applied);
 }
 
-/// A request to reverse an order.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = ReverseOrder)]
-pub(crate) struct ReversalAsk<'a> {
-    /// Reason, kept for audit.
-    #[serde(borrow)]
-    #[schema(value_type = String, max_length = 200, example = "the bus was cancelled")]
-    reason: Str<'a>,
-}
-
 /// Reverse an order (冲正).
 ///
 /// The money goes back as if it had never been taken.
 #[utoipa::path(
     post, path = "/v1/orders/{id}/reversal", tag = "orders", operation_id = "reverse_order",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
-    request_body = ReversalAsk<'_>,
-    responses((status = 200, description = "Reversed, or on its way (`reversing`)", body = OrderBody<'_>)),
+    request_body = ReverseOrderRequest<'_>,
+    responses((status = 200, description = "Reversed, or on its way (`reversing`)", body = OrderResponse)),
 )]
 pub(crate) async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);
-    let ask: ReversalAsk<'_> = call.json()?;
+    let ask: ReverseOrderRequest<'_> = call.json()?;
     let note = text::text("reason", ask.reason.as_str(), text::REASON_CHARS_MAX)?;
     let reason = if call.staff()?.sp.is_some() { ReversalReason::SpAsked } else { ReversalReason::Requested };
     let reply = api.serving.reverse_order(call.request(key, &ask), id, reason, note).await.map_err(of_path)?;
     api.order_changed(&reply, id).await
 }
 
-/// A request to refund an order.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = RefundOrder)]
-pub(crate) struct RefundAsk<'a> {
-    /// Amount in yuan; the whole or a part.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "2.00")]
-    pub(super) amount: Str<'a>,
-    /// Reason, kept for audit.
-    #[serde(borrow)]
-    #[schema(value_type = String, max_length = 200, example = "one of three tickets was not used")]
-    pub(super) reason: Str<'a>,
-}
-
 /// An order with the refund that was asked for.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Refund)]
-pub(crate) struct RefundBody<'a> {
+pub(crate) struct RefundBody {
     /// The refund.
     #[serde(flatten)]
     refund: RefundPart,
     /// The order.
-    order: OrderBody<'a>,
+    order: OrderResponse,
     /// Position in the serving province's log.
     log_index: u64,
 }
@@ -324,12 +227,12 @@ pub(crate) struct RefundBody<'a> {
 #[utoipa::path(
     post, path = "/v1/orders/{id}/refunds", tag = "orders", operation_id = "refund_order",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
-    request_body = RefundAsk<'_>,
-    responses((status = 201, description = "Refunded, or on its way (`pending`)", body = RefundBody<'_>)),
+    request_body = RefundOrderRequest<'_>,
+    responses((status = 201, description = "Refunded, or on its way (`pending`)", body = RefundBody)),
 )]
 pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);
-    let ask: RefundAsk<'_> = call.json()?;
+    let ask: RefundOrderRequest<'_> = call.json()?;
     let money = amount("amount", ask.amount.as_str())?;
     let note = text::text("reason", ask.reason.as_str(), text::REASON_CHARS_MAX)?;
     let reply = api.serving.refund_order(call.request(key, &ask), id, money, note).await.map_err(of_path)?;
@@ -362,7 +265,7 @@ pub(crate) struct DeliveryAsk<'a> {
     post, path = "/v1/orders/{id}/delivery", tag = "orders", operation_id = "record_delivery",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
     request_body = DeliveryAsk<'_>,
-    responses((status = 200, description = "Recorded; `status` has the result", body = OrderBody<'_>)),
+    responses((status = 200, description = "Recorded; `status` has the result", body = OrderResponse)),
 )]
 pub(crate) async fn deliver(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);

@@ -2,24 +2,21 @@
 
 use std::fmt;
 
+use mpss_api_types::{OrderApproval, OrderResponse, OrderedProduct, RailCallInfo, Text, TimelineItem};
 use mpss_core::amount::Yuan;
-use mpss_domain::base::ids::DrawId;
 use mpss_domain::fulfilment::bills::Bill;
 use mpss_domain::fulfilment::lottery::Draw;
 use mpss_domain::fulfilment::shipping::Shipment;
 use mpss_domain::orders::{OrderAsOf, OrderEvent, TimelineEntry};
 use mpss_domain::products::Terms;
 use mpss_domain::rails::call::Call;
-use mpss_domain::{
-    AccountId, AccountKind, AccountSelector, CallId, LogTime, Msisdn, Order, OrderId, PaymentId, ProductId, ProvinceId,
-    Refusal, SpId, State,
-};
+use mpss_domain::{AccountKind, AccountSelector, LogTime, Order, OrderId, ProvinceId, Refusal, State};
 use mpss_http::validation::field::Shown;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::fulfilment::shipping::ShipmentPart;
-use crate::staff::approvals::ApprovalPart;
+use crate::fulfilment::shipping::order_shipment;
+use crate::staff::approvals::order_approval;
 
 /// An order, taken out of the state to be shown.
 #[derive(Debug, Clone)]
@@ -33,7 +30,7 @@ pub(crate) struct OrderFound {
     bill: Option<Bill>,
     draw: Option<Draw>,
     shipment: Option<Shipment>,
-    approvals: Vec<ApprovalPart>,
+    approvals: Vec<OrderApproval>,
 }
 
 impl OrderFound {
@@ -57,7 +54,7 @@ impl OrderFound {
             bill: state.bill_of(id),
             draw: state.draw_of(id),
             shipment: state.shipment_of(id).cloned(),
-            approvals: state.approvals_of(id).map(ApprovalPart::of).collect(),
+            approvals: state.approvals_of(id).map(order_approval).collect(),
         })
     }
 
@@ -67,17 +64,17 @@ impl OrderFound {
     }
 
     /// The order as it was after the change at `index`; the same for ever after.
-    pub(crate) fn as_of(&self, index: u64) -> OrderBody<'_> {
+    pub(crate) fn as_of(&self, index: u64) -> OrderResponse {
         self.body(self.order.as_of(index), index, None)
     }
 
     /// The order as it is now, seen at log entry `index`.
-    pub(crate) fn now(&self, index: u64) -> OrderBody<'_> {
+    pub(crate) fn now(&self, index: u64) -> OrderResponse {
         let order = &self.order;
-        let clock = (order.waits_until > LogTime(0) && !self.is_final()).then_some(Shown(order.waits_until));
-        OrderBody {
-            calls: self.calls.iter().map(CallPart::of).collect(),
-            shipment: self.shipment.as_ref().map(ShipmentPart::of),
+        let clock = (order.waits_until > LogTime(0) && !self.is_final()).then(|| Text::new(&order.waits_until));
+        OrderResponse {
+            calls: self.calls.iter().map(call_info).collect(),
+            shipment: self.shipment.as_ref().map(order_shipment),
             approvals: self.approvals.clone(),
             ..self.body(order.as_of(u64::MAX), index, clock)
         }
@@ -99,255 +96,83 @@ impl OrderFound {
         part
     }
 
-    fn body<'a>(&'a self, then: OrderAsOf<'a>, log_index: u64, resolves_by: Option<Shown<LogTime>>) -> OrderBody<'a> {
+    fn body(&self, then: OrderAsOf<'_>, log_index: u64, resolves_by: Option<Text>) -> OrderResponse {
         let order = &self.order;
         let terms = self.terms.as_ref();
         let deadline = terms.map_or(0, |terms| u64::from(terms.delivery_deadline_ms));
         let asked = then.timeline.iter().find(|entry| entry.event == OrderEvent::DeliveryAsked);
         let asked = asked.filter(|_| !is_from_stock(then.timeline));
         let account_id = match order.account {
-            AccountSelector::Id(id) => Some(Shown(id)),
+            AccountSelector::Id(id) => Some(Text::new(&id)),
             AccountSelector::Kind(_) => None,
         };
-        OrderBody {
-            order_id: Shown(order.id),
-            status: then.status.name(),
-            msisdn: Shown(order.msisdn),
-            serving_province: Shown(self.serving),
-            home_province: Shown(order.home),
-            location: Shown(order.location),
-            scope: order.scope.name(),
-            product: OrderProduct {
-                product_id: Shown(order.product.id),
+        OrderResponse {
+            order_id: Text::new(&order.id),
+            status: then.status.name().into(),
+            msisdn: Text::new(&order.msisdn),
+            serving_province: Text::new(&self.serving),
+            home_province: Text::new(&order.home),
+            location: Text::new(&order.location),
+            scope: order.scope.name().into(),
+            product: OrderedProduct {
+                product_id: Text::new(&order.product.id),
                 version: order.product.version,
-                sp_id: Shown(order.sp),
-                sp_name: &self.sp_name,
-                title: terms.map_or("", |terms| terms.title.as_str()),
-                application: terms.map_or("", |terms| terms.application.name()),
-                price: Yuan(terms.map_or(mpss_domain::Money::ZERO, |terms| terms.price)),
+                sp_id: Text::new(&order.sp),
+                sp_name: self.sp_name.as_str().into(),
+                title: terms.map_or("", |terms| terms.title.as_str()).into(),
+                application: terms.map_or("", |terms| terms.application.name()).into(),
+                price: Text::new(&terms.map_or(mpss_domain::Money::ZERO, |terms| terms.price)),
             },
             quantity: order.quantity,
-            amount: Yuan(order.amount),
+            amount: Text::new(&order.amount),
             bill_number: self.bill.map(|bill| bill.number.to_string()),
-            draw_id: self.draw.map(|draw| Shown(draw.id)),
-            refunded: Yuan(then.refunded),
-            refund_pending: Yuan(then.refund_pending),
-            payment_id: Shown(order.payment),
-            account_kind: self.account_kind.map(AccountKind::name),
+            draw_id: self.draw.map(|draw| Text::new(&draw.id)),
+            refunded: Text::new(&then.refunded),
+            refund_pending: Text::new(&then.refund_pending),
+            payment_id: Text::new(&order.payment),
+            account_kind: self.account_kind.map(AccountKind::name).map(Text::from),
             account_id,
-            channel: order.channel.name(),
+            channel: order.channel.name().into(),
             deliver_by: asked.map(|entry| {
                 let closes_at = self.draw.map(|draw| draw.closes_at.max(entry.at));
                 let usual = entry.at.plus_ms(deadline);
-                Shown(closes_at.map_or(usual, |at| usual.min(at)))
+                Text::new(&closes_at.map_or(usual, |at| usual.min(at)))
             }),
             resolves_by,
             calls: Vec::new(),
             shipment: None,
             approvals: Vec::new(),
-            timeline: Timeline(then.timeline),
+            timeline: timeline(then.timeline),
             log_index,
         }
     }
 }
 
-/// An order.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = Order)]
-pub(crate) struct OrderBody<'a> {
-    /// Its id; names the serving province.
-    #[schema(value_type = String, example = "O20260101120000000-44-00001")]
-    order_id: Shown<OrderId>,
-    /// `created`, `awaiting_confirmation`, `paying`, `reserved`, `paid`, `delivering`, `delivered`, `declined`, `expired`,
-    /// `reversing`, `reversed`, `partly_refunded` or `refunded`.
-    #[schema(example = "delivering")]
-    status: &'a str,
-    /// The buyer's number.
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: Shown<Msisdn>,
-    /// The serving province.
-    #[schema(value_type = String, example = "44")]
-    serving_province: Shown<ProvinceId>,
-    /// The home province, which debits the buyer.
-    #[schema(value_type = String, example = "51")]
-    home_province: Shown<ProvinceId>,
-    /// The province the subscriber was in.
-    #[schema(value_type = String, example = "44")]
-    location: Shown<ProvinceId>,
-    /// `local`, `roaming` or `national`.
-    #[schema(example = "roaming")]
-    scope: &'a str,
-    /// The product with its terms at the time of purchase.
-    product: OrderProduct<'a>,
-    /// Quantity.
-    #[schema(example = 1)]
-    quantity: u32,
-    /// Price times quantity, or what the bill comes to, in yuan.
-    #[schema(value_type = String, example = "12.30")]
-    amount: Yuan,
-    /// The bill it pays.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "E-2026-10-008650")]
-    bill_number: Option<String>,
-    /// The draw that the bet is for, when there is one.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "26130")]
-    draw_id: Option<Shown<DrawId>>,
-    /// Total refunded so far, in yuan.
-    #[schema(value_type = String, example = "0.00")]
-    refunded: Yuan,
-    /// Total of refunds still pending, in yuan.
-    #[schema(value_type = String, example = "0.00")]
-    refund_pending: Yuan,
-    /// The payment that goes with it.
-    #[schema(value_type = String, example = "P20260101120000000-44-00001")]
-    payment_id: Shown<PaymentId>,
-    /// Kind of the account asked for; null when only another province knows it.
-    #[schema(example = "virtual")]
-    account_kind: Option<&'a str>,
-    /// The account asked for, when it was named by id.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "A20260101120000000-51-00001")]
-    account_id: Option<Shown<AccountId>>,
-    /// `web`, `wap`, `sms`, `ivr` or `app`.
-    #[schema(example = "app")]
-    channel: &'a str,
-    /// Deadline of the SP's answer; absent before it is asked.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    deliver_by: Option<Shown<LogTime>>,
-    /// Latest time of the next automatic step of an open order; in answers to GET.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    resolves_by: Option<Shown<LogTime>>,
-    /// What was asked of whoever has the buyer's money, and when it is asked about next; in answers to GET
-    /// at the buyer's home, for accounts whose money is outside.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    calls: Vec<CallPart>,
-    /// The goods, when some are sent; in answers to GET.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = ShipmentPart, required = false)]
-    shipment: Option<ShipmentPart>,
-    /// Changes that staff have made in pairs.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    approvals: Vec<ApprovalPart>,
-    /// Everything that happened, oldest first.
-    #[schema(value_type = Vec<TimelinePart>)]
-    timeline: Timeline<'a>,
-    /// Position in the serving province's log that this shows.
-    log_index: u64,
-}
-
-/// One call to the system that holds the money, or to the recharge platform: the clock by which what is not known of it
-/// is resolved.
-#[derive(Debug, Clone, Serialize, ToSchema)]
-#[schema(as = Call)]
-pub(crate) struct CallPart {
-    /// Its id.
-    #[schema(value_type = String, example = "C20260101120000000-44-00001")]
-    call_id: Shown<CallId>,
-    /// `communication`, `bank_real_time`, `bank_pre_freeze`, `recharge` or `upp`.
-    #[schema(example = "bank_real_time")]
-    rail: &'static str,
-    /// `hold`, `take`, `capture`, `release`, `undo`, `void` or `refund`.
-    #[schema(example = "take")]
-    step: &'static str,
-    /// `queued`, `ready`, `sent`, `unknown`, `asking`, `approved`, `declined`, `not_done`, `superseded` or
-    /// `abandoned`.
-    #[schema(example = "approved")]
-    phase: &'static str,
-    /// Amount in yuan; zero for a recharge card whose value is not known yet.
-    #[schema(value_type = String, example = "12.30")]
-    amount: Yuan,
-    /// It may have happened, as far as is known here.
-    may_have_happened: bool,
-    /// Number of times it was sent.
-    sent: u16,
-    /// Number of status queries made.
-    asked: u8,
-    /// Status queries left before reconciliation decides.
-    asks_left: u8,
-    /// Time of the next automatic step.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    next_at: Option<Shown<LogTime>>,
-    /// After this reconciliation decides.
-    #[schema(value_type = String, format = DateTime)]
-    bound: Shown<LogTime>,
-}
-
-impl CallPart {
-    pub(crate) fn of(call: &Call) -> Self {
-        Self {
-            call_id: Shown(call.id),
-            rail: call.rail.name(),
-            step: call.step.name(),
-            phase: call.phase.name(),
-            amount: Yuan(call.amount),
-            may_have_happened: call.phase.may_have_happened(),
-            sent: call.sent,
-            asked: call.asked,
-            asks_left: call.asks_left(),
-            next_at: (call.next_at > LogTime(0)).then_some(Shown(call.next_at)),
-            bound: Shown(call.bound),
-        }
+pub(crate) fn call_info(call: &Call) -> RailCallInfo {
+    RailCallInfo {
+        call_id: call.id.to_string(),
+        rail: call.rail.name().to_owned(),
+        step: call.step.name().to_owned(),
+        phase: call.phase.name().to_owned(),
+        amount: call.amount.to_string(),
+        may_have_happened: call.phase.may_have_happened(),
+        sent: call.sent,
+        asked: call.asked,
+        asks_left: call.asks_left(),
+        next_at: (call.next_at > LogTime(0)).then(|| call.next_at.to_string()),
+        bound: call.bound.to_string(),
     }
 }
 
-/// The product bought.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = OrderedProduct)]
-pub(crate) struct OrderProduct<'a> {
-    /// The product.
-    #[schema(value_type = String, example = "G20260101120000000-44-00001")]
-    product_id: Shown<ProductId>,
-    /// The version of its terms, counting from 1.
-    version: u32,
-    /// The SP that sells it.
-    #[schema(value_type = String, example = "S20260101120000000-44-00001")]
-    sp_id: Shown<SpId>,
-    /// The SP's name.
-    sp_name: &'a str,
-    /// Title at the time of purchase.
-    title: &'a str,
-    /// Application type, such as `lottery` or `card_sale`.
-    #[schema(example = "lottery")]
-    application: &'a str,
-    /// Price of one, in yuan.
-    #[schema(value_type = String, example = "12.30")]
-    price: Yuan,
-}
-
-/// One thing that happened to an order.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = TimelineEntry)]
-pub(crate) struct TimelinePart {
-    /// Time of the event.
-    #[schema(value_type = String, format = DateTime)]
-    at: Shown<LogTime>,
-    /// Name of the event, such as `paid`.
-    #[schema(example = "paid")]
-    event: &'static str,
-    /// In words.
-    #[schema(value_type = String, example = "debited by the home province")]
-    detail: Shown<Detail>,
-    /// The log entry that made it happen.
-    log_index: u64,
-}
-
-#[derive(Debug)]
-struct Timeline<'a>(&'a [TimelineEntry]);
-
-impl Serialize for Timeline<'_> {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let from_stock = is_from_stock(self.0);
-        serializer.collect_seq(self.0.iter().map(|entry| TimelinePart {
-            at: Shown(entry.at),
-            event: entry.event.name(),
-            detail: Shown(Detail { event: entry.event, from_stock }),
-            log_index: entry.index,
-        }))
-    }
+fn timeline(entries: &[TimelineEntry]) -> Vec<TimelineItem> {
+    let from_stock = is_from_stock(entries);
+    let item = |entry: &TimelineEntry| TimelineItem {
+        at: Text::new(&entry.at),
+        event: entry.event.name().into(),
+        detail: Text::new(&Detail { event: entry.event, from_stock }),
+        log_index: entry.index,
+    };
+    entries.iter().map(item).collect()
 }
 
 /// Was the order delivered from our own stock? Then nobody was asked: it is delivered in the step that

@@ -2,64 +2,21 @@
 //! one function, the same that sells.
 
 use axum::extract::State;
+use mpss_api_types::{CatalogueProduct, CatalogueResponse, HiddenProduct};
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::number_plan::visibility::visible;
 use mpss_domain::products::{Product, ProductStatus};
-use mpss_domain::{Msisdn, ProvinceId, Refusal};
-use mpss_http::validation::field::{self, Shown};
+use mpss_domain::{ProvinceId, Refusal};
+use mpss_http::validation::field;
 use mpss_http::{EdgeCode, Problem, response};
-use serde::Serialize;
-use utoipa::ToSchema;
 
-use super::national_cache::CatalogueProduct;
 use crate::access::{Route, route};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(show, CatalogueRead)]
-}
-
-/// Products available to a subscriber.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = Catalogue)]
-pub(crate) struct CatalogueBody {
-    /// The subscriber's number.
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: Shown<Msisdn>,
-    /// The subscriber's home province.
-    #[schema(value_type = String, example = "51")]
-    home_province: Shown<ProvinceId>,
-    /// The province the subscriber is in now.
-    #[schema(value_type = String, example = "44")]
-    location: Shown<ProvinceId>,
-    /// Available products: those of the province that is asked, then national ones.
-    products: Vec<CatalogueProduct>,
-    /// False when no national goods are known here and the national platform did not answer, so that they are missing.
-    complete: bool,
-    /// How far the national platform's changes are known here: the number of the newest one that was taken.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    national_upto: Option<u64>,
-    /// With `explain=true`: this province's other products, and why they are hidden.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    hidden: Option<Vec<HiddenProduct>>,
-    /// Position in the province's log that this shows.
-    log_index: u64,
-}
-
-/// A product that is hidden from the subscriber.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = HiddenProduct)]
-pub(crate) struct HiddenProduct {
-    /// The product.
-    #[serde(flatten)]
-    product: CatalogueProduct,
-    /// The stable name of the reason.
-    #[schema(example = "roaming_is_for_visitors")]
-    because: &'static str,
-    /// The reason in words.
-    reason: &'static str,
 }
 
 /// List the products available to a subscriber.
@@ -72,7 +29,7 @@ pub(crate) struct HiddenProduct {
         ("location" = Option<String>, Query, description = "Where the subscriber is now; the province of the node that is asked when not given", example = "44"),
         ("explain" = Option<bool>, Query, description = "Also list products that are hidden, with the reason"),
     ),
-    responses((status = 200, description = "Products available", body = CatalogueBody)),
+    responses((status = 200, description = "Products available", body = CatalogueResponse)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let query = call.query(&["msisdn", "location", "explain"])?;
@@ -98,7 +55,11 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
             // Goods that are not on sale are their SP's business.
             Some(_) if product.status != ProductStatus::Published => {}
             Some((because, reason)) if explain => {
-                hidden.push(HiddenProduct { product: shown(&view, product), because, reason });
+                hidden.push(HiddenProduct {
+                    product: shown(&view, product),
+                    because: because.to_owned(),
+                    reason: reason.to_owned(),
+                });
             }
             Some(_) => {}
         }
@@ -110,10 +71,10 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
             None => complete = false,
         }
     }
-    Ok(response::found(&CatalogueBody {
-        msisdn: Shown(msisdn),
-        home_province: Shown(belonging.home),
-        location: Shown(location),
+    Ok(response::found(&CatalogueResponse {
+        msisdn: msisdn.to_string(),
+        home_province: belonging.home.to_string(),
+        location: location.to_string(),
         products,
         complete,
         national_upto: Some(view.national_goods_upto()).filter(|upto| *upto > 0),

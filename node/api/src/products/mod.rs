@@ -2,18 +2,17 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
-use mpss_core::amount::Yuan;
+use mpss_api_types::{ProductRequest, ProductResponse, ReviewProductRequest};
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::products::{Application, Product, ProductStatus, Terms};
-use mpss_domain::{LogTime, Outcome, ProductId, ProvinceId, Refusal, Scope, SpId, Verb, command};
+use mpss_domain::{Outcome, ProductId, ProvinceId, Refusal, Scope, SpId, Verb, command};
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field::{self, Shown};
-use mpss_http::validation::json::Str;
 use mpss_http::validation::text;
 use mpss_http::{EdgeCode, Problem, response};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
@@ -46,38 +45,6 @@ const PAGE_USUAL: usize = 100;
 /// Longest delivery deadline, in ms: a day.
 const DELIVERY_DEADLINE_MS_MAX: u32 = 86_400_000;
 
-/// A product to submit for review.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = UploadProduct)]
-pub(crate) struct UploadAsk<'a> {
-    /// Id of the SP that sells it.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "S20260101120000000-44-00001")]
-    sp_id: Str<'a>,
-    /// Title shown to subscribers.
-    #[serde(borrow)]
-    #[schema(value_type = String, max_length = 100, example = "双色球")]
-    title: Str<'a>,
-    /// `bill_payment`, `lottery`, `card_sale`, `shopping`, `pay_per_use` or `ticketing`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "lottery")]
-    application: Str<'a>,
-    /// Who may buy it: `local`, `roaming` or `national`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "local")]
-    scope: Str<'a>,
-    /// Price of one, in yuan.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "12.30")]
-    price: Str<'a>,
-    /// How long the SP may take to answer the delivery notice, in ms; the application's usual time
-    /// when not given.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(minimum = 1, maximum = 86_400_000, example = 60_000)]
-    delivery_deadline_ms: Option<u32>,
-}
-
 const APPLICATIONS: [(&str, Application); 6] = {
     let all = Application::ALL;
     [
@@ -96,132 +63,64 @@ const SCOPES: [(&str, Scope); 3] = [
     (Scope::National.name(), Scope::National),
 ];
 
-impl UploadAsk<'_> {
-    /// A product from one line of a file.
-    pub(super) fn of_line(
-        sp_id: &str,
-        title: &str,
-        application: &str,
-        scope: &str,
-        price: &str,
-        delivery_deadline_ms: Option<u32>,
-    ) -> UploadAsk<'static> {
-        UploadAsk {
-            sp_id: Str::shown(&sp_id),
-            title: Str::shown(&title),
-            application: Str::shown(&application),
-            scope: Str::shown(&scope),
-            price: Str::shown(&price),
-            delivery_deadline_ms,
-        }
-    }
+/// Validates the terms.
+pub(super) fn validate_terms(request: &ProductRequest<'_>) -> Result<Terms, Problem> {
+    let application = field::choice("application", request.application.as_str(), &APPLICATIONS)?;
+    let deadline = (request.delivery_deadline_ms)
+        .map(|ms| field::within("delivery_deadline_ms", ms, 1..=DELIVERY_DEADLINE_MS_MAX))
+        .transpose()?;
+    Ok(Terms {
+        sp: field::id("sp_id", request.sp_id.as_str())?,
+        title: text::text("title", request.title.as_str(), text::TITLE_CHARS_MAX)?,
+        application,
+        scope: field::choice("scope", request.scope.as_str(), &SCOPES)?,
+        price: amount("price", request.price.as_str())?,
+        delivery_deadline_ms: deadline.unwrap_or(application.default_delivery_deadline_ms()),
+    })
+}
 
-    /// Validates the terms.
-    pub(super) fn understand(&self) -> Result<Terms, Problem> {
-        let application = field::choice("application", self.application.as_str(), &APPLICATIONS)?;
-        let deadline = (self.delivery_deadline_ms)
-            .map(|ms| field::within("delivery_deadline_ms", ms, 1..=DELIVERY_DEADLINE_MS_MAX))
-            .transpose()?;
-        Ok(Terms {
-            sp: field::id("sp_id", self.sp_id.as_str())?,
-            title: text::text("title", self.title.as_str(), text::TITLE_CHARS_MAX)?,
-            application,
-            scope: field::choice("scope", self.scope.as_str(), &SCOPES)?,
-            price: amount("price", self.price.as_str())?,
-            delivery_deadline_ms: deadline.unwrap_or(application.default_delivery_deadline_ms()),
-        })
+fn product_response(product: &Product, log_index: u64) -> ProductResponse {
+    let rejected_because = match &product.status {
+        ProductStatus::Rejected { reason } => Some(reason.clone()),
+        _ => None,
+    };
+    ProductResponse {
+        status: product.status.name().to_owned(),
+        rejected_because,
+        version: Some(product.versions.len()),
+        uploaded_at: Some(product.uploaded_at.to_string()),
+        ..upload_response(product.id, product.terms(), &product.uploaded_by, log_index)
     }
 }
 
-/// A product.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = Product)]
-pub(crate) struct ProductBody<'a> {
-    /// Its id; names the province it belongs to.
-    #[schema(value_type = String, example = "G20260101120000000-44-00001")]
-    product_id: Shown<ProductId>,
-    /// The province it belongs to; `00` for a national one.
-    #[schema(value_type = String, example = "44")]
-    province: Shown<ProvinceId>,
-    /// The SP that sells it.
-    #[schema(value_type = String, example = "S20260101120000000-44-00001")]
-    sp_id: Shown<SpId>,
-    /// Title shown to subscribers.
-    title: &'a str,
-    /// Application type, such as `lottery` or `card_sale`.
-    #[schema(example = "lottery")]
-    application: &'static str,
-    /// Who may buy it: `local`, `roaming` or `national`.
-    #[schema(example = "local")]
-    scope: &'static str,
-    /// Price of one, in yuan.
-    #[schema(value_type = String, example = "12.30")]
-    price: Yuan,
-    /// Time the SP has to answer, in ms.
-    delivery_deadline_ms: u32,
-    /// `in_review`, `rejected`, `approved`, `published` or `withdrawn`. One that was deleted is not found.
-    #[schema(example = "in_review")]
-    status: &'a str,
-    /// The reviewer's reason for rejecting it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    rejected_because: Option<&'a str>,
-    /// The version of the terms, counting from 1; in answers to GET.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    version: Option<usize>,
-    /// The uploader.
-    uploaded_by: &'a str,
-    /// Time of the upload; in answers to GET.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    uploaded_at: Option<Shown<LogTime>>,
-    /// Position in the province's log that this shows.
-    log_index: u64,
-}
-
-impl<'a> ProductBody<'a> {
-    fn new(product: &'a Product, log_index: u64) -> Self {
-        let rejected_because = match &product.status {
-            ProductStatus::Rejected { reason } => Some(reason.as_str()),
-            _ => None,
-        };
-        Self {
-            status: product.status.name(),
-            rejected_because,
-            version: Some(product.versions.len()),
-            uploaded_at: Some(Shown(product.uploaded_at)),
-            ..Self::uploaded(product.id, product.terms(), &product.uploaded_by, log_index)
-        }
-    }
-
-    /// As it is told to the uploader: everything is in the request and the id, so the first answer can
-    /// be given again at any time.
-    fn uploaded(id: ProductId, terms: &'a Terms, by: &'a str, log_index: u64) -> Self {
-        Self {
-            product_id: Shown(id),
-            province: Shown(id.province().unwrap_or(ProvinceId::NATIONAL)),
-            sp_id: Shown(terms.sp),
-            title: &terms.title,
-            application: terms.application.name(),
-            scope: terms.scope.name(),
-            price: Yuan(terms.price),
-            delivery_deadline_ms: terms.delivery_deadline_ms,
-            status: ProductStatus::InReview.name(),
-            rejected_because: None,
-            version: None,
-            uploaded_by: by,
-            uploaded_at: None,
-            log_index,
-        }
+/// As it is told to the uploader: everything is in the request and the id, so the first answer can
+/// be given again at any time.
+fn upload_response(id: ProductId, terms: &Terms, by: &str, log_index: u64) -> ProductResponse {
+    ProductResponse {
+        product_id: id.to_string(),
+        province: id.province().unwrap_or(ProvinceId::NATIONAL).to_string(),
+        sp_id: terms.sp.to_string(),
+        title: terms.title.clone(),
+        application: terms.application.name().to_owned(),
+        scope: terms.scope.name().to_owned(),
+        price: terms.price.to_string(),
+        delivery_deadline_ms: terms.delivery_deadline_ms,
+        status: ProductStatus::InReview.name().to_owned(),
+        rejected_because: None,
+        version: None,
+        uploaded_by: by.to_owned(),
+        uploaded_at: None,
+        log_index,
     }
 }
 
 /// Has a product recorded whose uploader is known.
-pub(super) async fn record(api: &ApiState, request: CallerRequest, ask: &UploadAsk<'_>) -> Answer {
-    let (terms, by) = (ask.understand()?, request.caller.name().map(|name| name.to_string()).unwrap_or_default());
+pub(super) async fn record(api: &ApiState, request: CallerRequest, ask: &ProductRequest<'_>) -> Answer {
+    let (terms, by) = (validate_terms(ask)?, request.caller.name().map(|name| name.to_string()).unwrap_or_default());
     let verb = Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms: terms.clone() });
     let reply = api.propose(request, verb).await?;
     let Outcome::Product(id) = reply.outcome else { return Err(unexpected(&reply)) };
-    let body = ProductBody::uploaded(id, &terms, &by, reply.index);
+    let body = upload_response(id, &terms, &by, reply.index);
     Ok(response::created(&body, &reply, &format!("/v1/products/{id}")))
 }
 
@@ -230,13 +129,13 @@ pub(super) async fn record(api: &ApiState, request: CallerRequest, ask: &UploadA
 /// Someone else has to review it before it can be published.
 #[utoipa::path(
     post, path = "/v1/products", tag = "catalogue", operation_id = "upload_product",
-    request_body = UploadAsk<'_>,
-    responses((status = 201, description = "Uploaded, in review", body = ProductBody<'_>)),
+    request_body = ProductRequest<'_>,
+    responses((status = 201, description = "Uploaded, in review", body = ProductResponse)),
 )]
 pub(crate) async fn upload(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;
-    let ask: UploadAsk<'_> = call.json()?;
-    let terms = ask.understand()?;
+    let ask: ProductRequest<'_> = call.json()?;
+    let terms = validate_terms(&ask)?;
     api.check_province(terms.sp.province())?;
     record(&api, call.request(key, &ask), &ask).await
 }
@@ -248,13 +147,13 @@ pub(crate) async fn upload(State(api): State<ApiState>, call: ApiRequest) -> Ans
 #[utoipa::path(
     put, path = "/v1/products/{id}", tag = "catalogue", operation_id = "change_product",
     params(("id" = String, Path, description = "The product", example = "G20260101120000000-44-00001")),
-    request_body = UploadAsk<'_>,
-    responses((status = 200, description = "Changed; in review, or where it was with another delivery deadline", body = ProductBody<'_>)),
+    request_body = ProductRequest<'_>,
+    responses((status = 200, description = "Changed; in review, or where it was with another delivery deadline", body = ProductResponse)),
 )]
 pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, id): (_, ProductId) = (call.key()?, call.id()?);
-    let ask: UploadAsk<'_> = call.json()?;
-    let (terms, by) = (ask.understand()?, call.staff_name()?);
+    let ask: ProductRequest<'_> = call.json()?;
+    let (terms, by) = (validate_terms(&ask)?, call.staff_name()?);
     let verb = Verb::UploadProduct(command::UploadProduct {
         target: command::UploadTarget::Existing(id),
         terms: terms.clone(),
@@ -265,7 +164,7 @@ pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Ans
         Outcome::DeadlineChanged { on_sale: false, .. } => ProductStatus::Approved,
         _ => ProductStatus::InReview,
     };
-    let body = ProductBody { status: status.name(), ..ProductBody::uploaded(id, &terms, &by, reply.index) };
+    let body = ProductResponse { status: status.name().to_owned(), ..upload_response(id, &terms, &by, reply.index) };
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }
 
@@ -278,7 +177,7 @@ fn missing_product(problem: Problem) -> Problem {
 #[utoipa::path(
     get, path = "/v1/products/{id}", tag = "catalogue", operation_id = "show_product",
     params(("id" = String, Path, description = "The product", example = "G20260101120000000-44-00001")),
-    responses((status = 200, description = "The product", body = ProductBody<'_>)),
+    responses((status = 200, description = "The product", body = ProductResponse)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
@@ -286,19 +185,19 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let look = |state: &mpss_domain::State| state.listed_product(id).cloned().map(|product| (product, state.index()));
     let found = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
     let (product, index) = found.ok_or_else(|| Problem::refused(Refusal::ProductNotFound).of_path())?;
-    Ok(response::found(&ProductBody::new(&product, index)))
+    Ok(response::found(&product_response(&product, index)))
 }
 
 /// A page of products.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ProductPage)]
-pub(crate) struct ProductPage<'a> {
+pub(crate) struct ProductPage {
     /// By id.
-    products: Vec<ProductBody<'a>>,
+    products: Vec<ProductResponse>,
     /// Cursor of the next page; absent on the last one.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
-    next_cursor: Option<Shown<ProductId>>,
+    next_cursor: Option<String>,
     /// Position in the province's log that this shows.
     log_index: u64,
 }
@@ -314,7 +213,7 @@ pub(crate) struct ProductPage<'a> {
         ("cursor" = Option<String>, Query, description = "`next_cursor` of the page before", example = "G20260101120000000-44-00001"),
         ("limit" = Option<u32>, Query, description = "Products on the page, 1 to 500; 100 when not given"),
     ),
-    responses((status = 200, description = "A page", body = ProductPage<'_>)),
+    responses((status = 200, description = "A page", body = ProductPage)),
 )]
 pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let query = call.query(&["sp_id", "status", "cursor", "limit"])?;
@@ -331,26 +230,11 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answe
             && status.is_none_or(|status| product.status.name() == status)
     });
     let index = view.index();
-    let products: Vec<ProductBody<'_>> =
-        found.by_ref().take(limit).map(|product| ProductBody::new(product, index)).collect();
+    let products: Vec<ProductResponse> =
+        found.by_ref().take(limit).map(|product| product_response(product, index)).collect();
     let more = found.next().is_some();
-    let next_cursor = products.last().filter(|_| more).map(|product| product.product_id);
+    let next_cursor = products.last().filter(|_| more).map(|product| product.product_id.clone());
     Ok(response::found(&ProductPage { products, next_cursor, log_index: index }))
-}
-
-/// A review decision.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = ReviewProduct)]
-pub(crate) struct ReviewAsk<'a> {
-    /// `approve` or `reject`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "approve")]
-    decision: Str<'a>,
-    /// Reason; required when rejecting.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, max_length = 200)]
-    reason: Option<Str<'a>>,
 }
 
 /// A product that moved on.
@@ -371,12 +255,12 @@ pub(crate) struct ProductMoved {
 #[utoipa::path(
     post, path = "/v1/products/{id}/review", tag = "catalogue", operation_id = "review_product",
     params(("id" = String, Path, description = "The product", example = "G20260101120000000-44-00001")),
-    request_body = ReviewAsk<'_>,
+    request_body = ReviewProductRequest<'_>,
     responses((status = 200, description = "Approved or rejected", body = ProductMoved)),
 )]
 pub(crate) async fn review(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, product): (_, ProductId) = (call.key()?, call.id()?);
-    let ask: ReviewAsk<'_> = call.json()?;
+    let ask: ReviewProductRequest<'_> = call.json()?;
     let approve = field::choice("decision", ask.decision.as_str(), &[("approve", true), ("reject", false)])?;
     let reason = ask.reason.as_ref().map(|reason| text::text("reason", reason.as_str(), text::REASON_CHARS_MAX));
     let rejected = match (approve, reason.transpose()?) {

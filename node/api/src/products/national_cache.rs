@@ -5,14 +5,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use mpss_api_types::CatalogueProduct;
 use mpss_core::national_goods::{ChangeBody, ChangesBody};
 use mpss_domain::products::national_goods::{GoodsChange, NationalProduct, NationalSp};
 use mpss_domain::{Msisdn, ProvinceId, State};
 use mpss_routing::PeerCall;
 use mpss_routing::wire::DEADLINE_HEADER;
 use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use serde::Deserialize;
 
 use crate::api_state::ApiParts;
 
@@ -20,58 +20,20 @@ use crate::api_state::ApiParts;
 /// its silence does not make every look at a catalogue slow.
 const FRESH: Duration = Duration::from_secs(2);
 
-/// Something that can be bought.
-#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
-#[schema(as = CatalogueProduct)]
-pub(crate) struct CatalogueProduct {
-    /// The product.
-    #[schema(example = "G20260101120000000-44-00001")]
-    pub(crate) product_id: String,
-    /// The province it belongs to; `00` for a national one.
-    #[schema(example = "44")]
-    pub(crate) province: String,
-    /// The SP that sells it.
-    #[schema(example = "S20260101120000000-44-00001")]
-    pub(crate) sp_id: String,
-    /// The SP's name.
-    pub(crate) sp_name: String,
-    /// Title shown to subscribers.
-    pub(crate) title: String,
-    /// Application type, such as `lottery` or `card_sale`.
-    #[schema(example = "lottery")]
-    pub(crate) application: String,
-    /// Who may buy it: `local`, `roaming` or `national`.
-    #[schema(example = "local")]
-    pub(crate) scope: String,
-    /// Price of one, in yuan.
-    #[schema(example = "12.30")]
-    pub(crate) price: String,
-    /// Time the SP has to deliver, in ms.
-    pub(crate) delivery_deadline_ms: u32,
-    /// The version of its terms, counting from 1.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) version: Option<u32>,
-    /// True while a product that is delivered from stock has none left; absent otherwise, and of national products.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) sold_out: bool,
-}
-
-impl CatalogueProduct {
-    /// A national product as a province knows it.
-    fn national((product, sp): &(NationalProduct, NationalSp)) -> Self {
-        Self {
-            product_id: product.id.to_string(),
-            province: ProvinceId::NATIONAL.to_string(),
-            sp_id: sp.id.to_string(),
-            sp_name: sp.name.clone(),
-            title: product.terms.title.clone(),
-            application: product.terms.application.name().to_owned(),
-            scope: product.terms.scope.name().to_owned(),
-            price: product.terms.price.to_string(),
-            delivery_deadline_ms: product.terms.delivery_deadline_ms,
-            version: Some(product.version),
-            sold_out: false,
-        }
+/// A national product as a province knows it.
+fn national_product((product, sp): &(NationalProduct, NationalSp)) -> CatalogueProduct {
+    CatalogueProduct {
+        product_id: product.id.to_string(),
+        province: ProvinceId::NATIONAL.to_string(),
+        sp_id: sp.id.to_string(),
+        sp_name: sp.name.clone(),
+        title: product.terms.title.clone(),
+        application: product.terms.application.name().to_owned(),
+        scope: product.terms.scope.name().to_owned(),
+        price: product.terms.price.to_string(),
+        delivery_deadline_ms: product.terms.delivery_deadline_ms,
+        version: Some(product.version),
+        sold_out: false,
     }
 }
 
@@ -131,7 +93,7 @@ impl ApiParts {
         // News of before the copies came would bring back what they have replaced.
         let news = news.filter(|news| news.upto > upto);
         let changes = news.as_ref().map_or(&[][..], |news| &news.changes);
-        Some(view.national_goods_with(changes).iter().map(CatalogueProduct::national).collect())
+        Some(view.national_goods_with(changes).iter().map(national_product).collect())
     }
 
     /// Cached answer of the national platform, refreshed when it is too old.

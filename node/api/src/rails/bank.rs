@@ -305,7 +305,7 @@ pub(crate) struct FreezeAsk<'a> {
         ("id" = String, Path, description = "The binding", example = "B20260101120000000-44-00001"),
     ),
     request_body = FreezeAsk<'_>,
-    responses((status = 200, description = "Frozen", body = crate::accounts::account_response::AccountBody)),
+    responses((status = 200, description = "Frozen", body = mpss_api_types::AccountResponse)),
 )]
 pub(crate) async fn freeze(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, id): (_, BindingId) = (call.key()?, call.id()?);
@@ -325,7 +325,7 @@ pub(crate) async fn freeze(State(api): State<ApiState>, call: ApiRequest) -> Ans
     params(
         ("id" = String, Path, description = "The binding", example = "B20260101120000000-44-00001"),
     ),
-    responses((status = 200, description = "Unfrozen", body = crate::accounts::account_response::AccountBody)),
+    responses((status = 200, description = "Unfrozen", body = mpss_api_types::AccountResponse)),
 )]
 pub(crate) async fn unfreeze(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, id): (_, BindingId) = (call.key()?, call.id()?);
@@ -377,7 +377,7 @@ pub(crate) struct ConfirmAsk<'a> {
 #[utoipa::path(
     post, path = "/v1/bindings/confirm", tag = "accounts", operation_id = "confirm_binding",
     request_body = ConfirmAsk<'_>,
-    responses((status = 201, description = "The account is open", body = crate::accounts::account_response::AccountBody)),
+    responses((status = 201, description = "The account is open", body = mpss_api_types::AccountResponse)),
 )]
 pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;

@@ -1,20 +1,21 @@
 //! Top-up from the subscriber's own bank account (银行卡充值): taken here, asked of the bank by the driver of calls.
 
+use mpss_api_types::TopUpRequest;
 use mpss_domain::{AccountId, Money};
 use mpss_http::validation::field;
 use mpss_http::{EdgeCode, Problem};
 use mpss_secrets::password::PaymentPassword;
 
 use crate::accounts::of_path;
-use crate::accounts::top_ups::{TopUpAsk, needed, taken};
+use crate::accounts::top_ups::{needed, only_fields, taken};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 const BY_BANK_CARD: &str = "by bank card";
 
 /// What a top-up by bank card needs of its request; nothing of another one belongs to it.
-pub(crate) fn paid_by(ask: &TopUpAsk<'_>, money: Option<Money>) -> Result<(Money, PaymentPassword), Problem> {
-    ask.only(&["amount", "payment_password"], BY_BANK_CARD)?;
+pub(crate) fn paid_by(ask: &TopUpRequest<'_>, money: Option<Money>) -> Result<(Money, PaymentPassword), Problem> {
+    only_fields(ask, &["amount", "payment_password"], BY_BANK_CARD)?;
     let money = needed("amount", money, BY_BANK_CARD)?;
     let password = needed("payment_password", ask.payment_password.as_ref(), BY_BANK_CARD)?;
     Ok((money, field::password("payment_password", password.reveal())?))
@@ -24,7 +25,7 @@ pub(crate) fn paid_by(ask: &TopUpAsk<'_>, money: Option<Money>) -> Result<(Money
 pub(crate) async fn take(
     api: &ApiState,
     call: &ApiRequest,
-    ask: &TopUpAsk<'_>,
+    ask: &TopUpRequest<'_>,
     (account, amount): (AccountId, Money),
     password: PaymentPassword,
 ) -> Answer {

@@ -4,12 +4,13 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use mpss_api_types::{BindCardRequest, BindingRequestResponse};
 use mpss_core::home::RequestedCard;
 use mpss_core::request_error::RequestError;
 use mpss_domain::rails::binding_request::{BindingRequest, BindingRequestRefusal, BindingRequestStatus};
-use mpss_domain::{BindingId, BindingRequestId, LogTime, Msisdn, Outcome, Refusal, State as ProvinceState};
+use mpss_domain::{BindingRequestId, Outcome, Refusal, State as ProvinceState};
 use mpss_http::validation::field::{self, Shown};
-use mpss_http::validation::json::{Secret, Str};
+use mpss_http::validation::json::Str;
 use mpss_http::{EdgeCode, Problem, response};
 use mpss_secrets::pan::Pan;
 use serde::{Deserialize, Serialize};
@@ -30,88 +31,33 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-/// A card-binding request (绑卡申请).
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = AskBinding)]
-pub(crate) struct BindingRequestAsk<'a> {
-    /// The subscriber's number.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: Str<'a>,
-    /// The bank's institution code: 8 to 11 digits.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "01020000")]
-    bank: Str<'a>,
-    /// The card's number as it is printed: 13 to 19 digits, the last of which checks the others.
-    #[serde(borrow)]
-    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{13,19}$", example = "4111111111111111")]
-    card_number: Secret<'a>,
-}
-
-/// A card that a subscriber wants to be bound.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = BindingWish)]
-pub(crate) struct BindingRequestBody {
-    /// Its id; names the home province.
-    #[schema(value_type = String, example = "Q20260101120000000-44-00001")]
-    wish_id: Shown<BindingRequestId>,
-    /// `waiting`, `told`, `bound`, `refused` or `lapsed`.
-    #[schema(example = "told")]
-    status: &'static str,
-    /// The subscriber's number.
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: Shown<Msisdn>,
-    /// The bank's institution code.
-    #[schema(example = "01020000")]
-    bank: String,
-    /// The card's last four digits.
-    #[schema(example = "1234")]
-    card_last_four: String,
-    /// The binding, once the bank binds the card; it is confirmed with the code of its text.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "B20260101120000000-44-00001")]
-    binding_id: Option<Shown<BindingId>>,
-    /// The bank's reason: `card_unknown`, `not_the_holder`, `card_unusable`, `not_offered` or `not_said`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "not_the_holder")]
-    refused_because: Option<&'static str>,
-    /// Without the bank's answer it lapses then.
-    #[schema(value_type = String, format = DateTime)]
-    until: Shown<LogTime>,
-    /// Position in the home province's log that this shows.
-    log_index: u64,
-}
-
-impl BindingRequestBody {
-    fn new(binding_request: &BindingRequest, log_index: u64) -> Self {
-        Self {
-            wish_id: Shown(binding_request.id),
-            status: binding_request.status.name(),
-            msisdn: Shown(binding_request.msisdn),
-            bank: binding_request.bank.clone(),
-            card_last_four: binding_request.last_four.clone(),
-            binding_id: match binding_request.status {
-                BindingRequestStatus::Bound(binding) => Some(Shown(binding)),
-                _ => None,
-            },
-            refused_because: match binding_request.status {
-                BindingRequestStatus::Refused(why) => Some(why.name()),
-                _ => None,
-            },
-            until: Shown(binding_request.until),
-            log_index,
-        }
+fn current_response(binding_request: &BindingRequest, log_index: u64) -> BindingRequestResponse {
+    BindingRequestResponse {
+        wish_id: binding_request.id.to_string(),
+        status: binding_request.status.name().to_owned(),
+        msisdn: binding_request.msisdn.to_string(),
+        bank: binding_request.bank.clone(),
+        card_last_four: binding_request.last_four.clone(),
+        binding_id: match binding_request.status {
+            BindingRequestStatus::Bound(binding) => Some(binding.to_string()),
+            _ => None,
+        },
+        refused_because: match binding_request.status {
+            BindingRequestStatus::Refused(why) => Some(why.name().to_owned()),
+            _ => None,
+        },
+        until: binding_request.until.to_string(),
+        log_index,
     }
+}
 
-    /// As it was when it was asked for; the same for ever after.
-    fn as_asked(binding_request: &BindingRequest, log_index: u64) -> Self {
-        Self {
-            status: BindingRequestStatus::Waiting.name(),
-            binding_id: None,
-            refused_because: None,
-            ..Self::new(binding_request, log_index)
-        }
+/// As it was when it was asked for; the same for ever after.
+fn initial_response(binding_request: &BindingRequest, log_index: u64) -> BindingRequestResponse {
+    BindingRequestResponse {
+        status: BindingRequestStatus::Waiting.name().to_owned(),
+        binding_id: None,
+        refused_because: None,
+        ..current_response(binding_request, log_index)
     }
 }
 
@@ -121,12 +67,12 @@ impl BindingRequestBody {
 /// the code of a text.
 #[utoipa::path(
     post, path = "/v1/bindings", tag = "accounts", operation_id = "ask_binding",
-    request_body = BindingRequestAsk<'_>,
-    responses((status = 202, description = "The bank is being notified", body = BindingRequestBody)),
+    request_body = BindCardRequest<'_>,
+    responses((status = 202, description = "The bank is being notified", body = BindingRequestResponse)),
 )]
 pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;
-    let ask: BindingRequestAsk<'_> = call.json()?;
+    let ask: BindCardRequest<'_> = call.json()?;
     let msisdn = field::msisdn("msisdn", ask.msisdn.as_str())?;
     let bank = digits("bank", ask.bank.as_str(), 8..=11)?.to_owned();
     let malformed = || Problem::field(EdgeCode::InvalidValue, "card_number", "no card has this number");
@@ -145,7 +91,7 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
     let reply = api.home.ask_binding(request, safe, RequestedCard { msisdn, bank, number }).await?;
     let Outcome::BindingRequest(id) = reply.outcome else { return Err(unexpected(&reply)) };
     let look = |state: &ProvinceState| {
-        state.binding_request(id).map(|binding_request| BindingRequestBody::as_asked(binding_request, reply.index))
+        state.binding_request(id).map(|binding_request| initial_response(binding_request, reply.index))
     };
     // It is asked: when this replica can not show it in time, the caller has to ask again.
     let found = api.context.replica.read_at(reply.index, look).await;
@@ -157,13 +103,13 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
 #[utoipa::path(
     get, path = "/v1/bindings/{id}", tag = "accounts", operation_id = "show_binding_wish",
     params(("id" = String, Path, description = "The card-binding request", example = "Q20260101120000000-44-00001")),
-    responses((status = 200, description = "The card-binding request", body = BindingRequestBody)),
+    responses((status = 200, description = "The card-binding request", body = BindingRequestResponse)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
     let id: BindingRequestId = call.id()?;
     let look = |state: &ProvinceState| {
-        state.binding_request(id).map(|binding_request| BindingRequestBody::new(binding_request, state.index()))
+        state.binding_request(id).map(|binding_request| current_response(binding_request, state.index()))
     };
     let found = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
     Ok(response::found(&found.ok_or_else(|| Problem::refused(Refusal::BindingRequestNotFound).of_path())?))

@@ -1,19 +1,20 @@
 //! Top-up by a recharge card (充值卡充值): taken here, checked and used at the recharge platform. The PIN stands in the
 //! clear in the request's body alone.
 
+use mpss_api_types::TopUpRequest;
 use mpss_domain::AccountId;
 use mpss_http::{EdgeCode, Problem};
 use mpss_secrets::card_cipher::CardPin;
 
-use crate::accounts::top_ups::{TopUpAsk, needed, taken};
+use crate::accounts::top_ups::{needed, only_fields, taken};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 const BY_RECHARGE_CARD: &str = "by recharge card";
 
 /// The card of a top-up request; fields of other methods are refused.
-pub(crate) fn card_of(ask: &TopUpAsk<'_>) -> Result<CardPin, Problem> {
-    ask.only(&["card_pin"], BY_RECHARGE_CARD)?;
+pub(crate) fn card_of(ask: &TopUpRequest<'_>) -> Result<CardPin, Problem> {
+    only_fields(ask, &["card_pin"], BY_RECHARGE_CARD)?;
     let pin = needed("card_pin", ask.card_pin.as_ref(), BY_RECHARGE_CARD)?;
     let malformed =
         || Problem::field(EdgeCode::InvalidValue, "card_pin", "the PIN of a recharge card has 8 to 32 digits");
@@ -24,7 +25,7 @@ pub(crate) fn card_of(ask: &TopUpAsk<'_>) -> Result<CardPin, Problem> {
 pub(crate) async fn take(
     api: &ApiState,
     call: &ApiRequest,
-    ask: &TopUpAsk<'_>,
+    ask: &TopUpRequest<'_>,
     account: AccountId,
     pin: CardPin,
 ) -> Answer {

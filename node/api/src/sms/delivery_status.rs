@@ -1,13 +1,12 @@
 //! Delivery status of SMS to subscribers, for whoever audits them (source §5.4: every account change is told).
 
 use axum::extract::State;
+use mpss_api_types::{SmsDelivery, SmsListResponse, SmsPart, SmsTotals};
 use mpss_core::request_error::RequestError;
 use mpss_domain::sms::{PartStatus, SmsStatus, Text};
 use mpss_domain::{Effect, EffectId, LogTime, Msisdn, State as ProvinceState};
 use mpss_http::response;
-use mpss_http::validation::field::{self, Shown};
-use serde::Serialize;
-use utoipa::ToSchema;
+use mpss_http::validation::field;
 
 use crate::access::{Route, route};
 use crate::api_request::{Answer, ApiRequest};
@@ -21,119 +20,41 @@ pub(crate) fn routes() -> Vec<Route> {
 const TEXTS_USUAL: usize = 100;
 const TEXTS_MAX: usize = 500;
 
-/// Delivery status of SMS.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = Texts)]
-pub(crate) struct TextsBody {
-    /// Texts by delivery status, in this province.
-    totals: TotalsBody,
-    /// The newest texts to the number that was asked about, the newest last; without words.
-    texts: Vec<TextBody>,
-    /// Position in the province's log that this shows.
-    log_index: u64,
-}
-
-/// Texts by delivery status, those included that are not remembered one by one.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = TextTotals)]
-pub(crate) struct TotalsBody {
-    /// Decided, and not handed to a centre yet.
-    waiting: u64,
-    /// Handed over in part, or in doubt.
-    sending: u64,
-    /// Taken by the centre; of a centre without receipts nothing more is known.
-    sent: u64,
-    /// The handset has it.
-    delivered: u64,
-    /// It did not arrive.
-    failed: u64,
-    /// It was no longer good, and not sent.
-    superseded: u64,
-    /// Nobody can say.
-    unknown: u64,
-    /// Receipts that no text was found for.
-    unmatched_receipts: u64,
-}
-
-/// Delivery status of one text.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = Text)]
-pub(crate) struct TextBody {
-    /// Its number in the outbox.
-    #[schema(example = "44-1234")]
-    text_id: String,
-    /// Recipient's number.
-    #[schema(value_type = String, example = "18912345678")]
-    msisdn: Shown<Msisdn>,
-    /// `waiting`, `sending`, `sent`, `delivered`, `failed`, `superseded` or `unknown`.
-    #[schema(example = "delivered")]
-    status: &'static str,
-    /// When the text was queued.
-    #[schema(value_type = String, format = DateTime)]
-    at: Shown<LogTime>,
-    /// When it reached a final status; absent before.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    final_at: Option<Shown<LogTime>>,
-    /// Reason for the failure, in the centre's words.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "UNDELIV 069")]
-    reason: Option<String>,
-    /// Number of submissions to the centre.
-    tries: u32,
-    /// Its messages at the centre.
-    messages: Vec<MessageBody>,
-}
-
-/// One message at the centre: a text, or a part of one.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = TextMessage)]
-pub(crate) struct MessageBody {
-    /// The centre's message id, once it is known.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "0f3a9c")]
-    message_id: Option<String>,
-    /// `waiting`, `asked`, `taken`, `delivered`, `failed` or `unknown`.
-    #[schema(example = "delivered")]
-    status: &'static str,
-}
-
-impl TextBody {
-    fn of(state: &ProvinceState, text: &Text) -> Self {
-        let message = |part: &mpss_domain::sms::Part| MessageBody {
-            message_id: part.message.clone(),
-            status: match part.status {
-                PartStatus::Waiting => "waiting",
-                PartStatus::Asked(_) => "asked",
-                PartStatus::Taken(_) => "taken",
-                PartStatus::Delivered => "delivered",
-                PartStatus::Failed => "failed",
-                PartStatus::Unknown => "unknown",
-            },
-        };
-        Self {
-            text_id: format!("{}-{}", state.province(), text.id.0),
-            msisdn: Shown(text.to),
-            status: text.fate.name(),
-            at: Shown(text.at),
-            final_at: text.final_at.map(Shown),
-            reason: text.why.clone(),
-            tries: text.tries,
-            messages: text.parts.iter().map(message).collect(),
+fn delivery(state: &ProvinceState, text: &Text) -> SmsDelivery {
+    let message = |part: &mpss_domain::sms::Part| SmsPart {
+        message_id: part.message.clone(),
+        status: match part.status {
+            PartStatus::Waiting => "waiting",
+            PartStatus::Asked(_) => "asked",
+            PartStatus::Taken(_) => "taken",
+            PartStatus::Delivered => "delivered",
+            PartStatus::Failed => "failed",
+            PartStatus::Unknown => "unknown",
         }
+        .to_owned(),
+    };
+    SmsDelivery {
+        text_id: format!("{}-{}", state.province(), text.id.0),
+        msisdn: text.to.to_string(),
+        status: text.fate.name().to_owned(),
+        at: text.at.to_string(),
+        final_at: text.final_at.as_ref().map(ToString::to_string),
+        reason: text.why.clone(),
+        tries: text.tries,
+        messages: text.parts.iter().map(message).collect(),
     }
+}
 
-    fn waiting(state: &ProvinceState, id: EffectId, msisdn: Msisdn, at: LogTime) -> Self {
-        Self {
-            text_id: format!("{}-{}", state.province(), id.0),
-            msisdn: Shown(msisdn),
-            status: "waiting",
-            at: Shown(at),
-            final_at: None,
-            reason: None,
-            tries: 0,
-            messages: Vec::new(),
-        }
+fn waiting_delivery(state: &ProvinceState, id: EffectId, msisdn: Msisdn, at: LogTime) -> SmsDelivery {
+    SmsDelivery {
+        text_id: format!("{}-{}", state.province(), id.0),
+        msisdn: msisdn.to_string(),
+        status: "waiting".to_owned(),
+        at: at.to_string(),
+        final_at: None,
+        reason: None,
+        tries: 0,
+        messages: Vec::new(),
     }
 }
 
@@ -146,7 +67,7 @@ impl TextBody {
         ("msisdn" = Option<String>, Query, description = "The texts to this number", example = "18912345678"),
         ("limit" = Option<u32>, Query, description = "Texts shown, 1 to 500; 100 when not given"),
     ),
-    responses((status = 200, description = "Delivery status", body = TextsBody)),
+    responses((status = 200, description = "Delivery status", body = SmsListResponse)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let query = call.query(&["msisdn", "limit"])?;
@@ -157,11 +78,11 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     Ok(response::found(&texts(&state, msisdn, limit)))
 }
 
-fn texts(state: &ProvinceState, msisdn: Option<Msisdn>, limit: usize) -> TextsBody {
+fn texts(state: &ProvinceState, msisdn: Option<Msisdn>, limit: usize) -> SmsListResponse {
     let mut waiting = 0;
-    let mut texts: Vec<TextBody> = Vec::new();
+    let mut texts: Vec<SmsDelivery> = Vec::new();
     if let Some(msisdn) = msisdn {
-        texts.extend(state.texts_of(msisdn).map(|text| TextBody::of(state, text)));
+        texts.extend(state.texts_of(msisdn).map(|text| delivery(state, text)));
     }
     for row in state.effects_from(EffectId(0)) {
         let Effect::Sms { to, .. } = row.effect else { continue };
@@ -170,13 +91,13 @@ fn texts(state: &ProvinceState, msisdn: Option<Msisdn>, limit: usize) -> TextsBo
         }
         waiting += 1;
         if msisdn == Some(to) {
-            texts.push(TextBody::waiting(state, row.id, to, row.at));
+            texts.push(waiting_delivery(state, row.id, to, row.at));
         }
     }
     texts.drain(..texts.len().saturating_sub(limit));
     let totals = state.text_totals();
-    TextsBody {
-        totals: TotalsBody {
+    SmsListResponse {
+        totals: SmsTotals {
             waiting,
             sending: totals.of(SmsStatus::Sending),
             sent: totals.of(SmsStatus::Sent),

@@ -2,6 +2,7 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use mpss_api_types::RefundOrderRequest;
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::{OrderId, Reply};
 use mpss_domain::{Outcome, Refusal, Verb, command};
@@ -21,7 +22,7 @@ use crate::accounts::{of_path, unexpected};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::{ApiParts, ApiState};
 use crate::orders::order_response::RefundPart;
-use crate::orders::{DeliveryAsk, RefundAsk, preference_applied};
+use crate::orders::{DeliveryAsk, preference_applied};
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
@@ -120,13 +121,13 @@ pub(crate) struct SpRefundBody {
 #[utoipa::path(
     post, path = "/v1/sp/orders/{id}/refunds", tag = "sp", operation_id = "sp_refund_order",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
-    request_body = RefundAsk<'_>,
+    request_body = RefundOrderRequest<'_>,
     responses((status = 201, description = "Refunded, or on its way (`pending`)", body = SpRefundBody)),
 )]
 pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let sp = call.sp()?;
     let key = own_key(sp, &call)?;
-    let ask: RefundAsk<'_> = call.json()?;
+    let ask: RefundOrderRequest<'_> = call.json()?;
     let money = amount("amount", ask.amount.as_str())?;
     let note = text::text("reason", ask.reason.as_str(), text::REASON_CHARS_MAX)?;
     let id = api.own_order(sp, &call).await?;

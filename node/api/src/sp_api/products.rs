@@ -4,6 +4,7 @@
 //! Whose goods they are is whose key has signed. An SP that names another one is told that it is not there.
 
 use axum::extract::State;
+use mpss_api_types::{ProductRequest, ProductResponse};
 use mpss_http::validation::json::Str;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -13,8 +14,8 @@ use crate::access::credential::Credential;
 use crate::access::{Route, route};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
+use crate::products;
 use crate::products::files::{self, AnswerLine, Whose};
-use crate::products::{self, ProductBody, UploadAsk};
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(upload, Credential::Sp), route!(send, Credential::Sp)]
@@ -53,20 +54,20 @@ pub(crate) struct SpUploadAsk<'a> {
 #[utoipa::path(
     post, path = "/v1/sp/products", tag = "sp", operation_id = "sp_upload_product",
     request_body = SpUploadAsk<'_>,
-    responses((status = 201, description = "Uploaded, in review", body = ProductBody<'_>)),
+    responses((status = 201, description = "Uploaded, in review", body = ProductResponse)),
 )]
 pub(crate) async fn upload(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let sp = call.sp()?;
     let key = own_key(sp, &call)?;
     let ask: SpUploadAsk<'_> = call.json()?;
-    let own = UploadAsk::of_line(
-        &sp.to_string(),
-        ask.title.as_str(),
-        ask.application.as_str(),
-        ask.scope.as_str(),
-        ask.price.as_str(),
-        ask.delivery_deadline_ms,
-    );
+    let own = ProductRequest {
+        sp_id: sp.to_string().into(),
+        title: ask.title.as_str().into(),
+        application: ask.application.as_str().into(),
+        scope: ask.scope.as_str().into(),
+        price: ask.price.as_str().into(),
+        delivery_deadline_ms: ask.delivery_deadline_ms,
+    };
     products::record(&api, call.request(key, &ask), &own).await
 }
 

@@ -4,6 +4,7 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use mpss_api_types::{SpKeyInfo, SpKeysResponse};
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::SpKeyId;
 use mpss_domain::sps::keys::{SetSpKey, SpKey, SpKeyAlgorithm, SpKeyMaterial};
@@ -73,73 +74,27 @@ pub(crate) struct SetKeyAsk<'a> {
     good_until: Option<Str<'a>>,
 }
 
-/// A key, without what is secret of it.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = SpKey)]
-pub(crate) struct SpKeyBody {
-    /// Id of the key.
-    #[schema(value_type = String, example = "2026-a")]
-    key_id: Shown<SpKeyId>,
-    /// The `keyid` of signatures by this key: SP and key.
-    #[schema(example = "S20260101120000000-44-00001/2026-a")]
-    signature_key_id: String,
-    /// Signature algorithm.
-    #[schema(example = "ed25519")]
-    algorithm: &'static str,
-    /// In hex; not of a secret.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    public_key: Option<String>,
-    /// `waiting` for its time, `good`, `over`, or `ended` before its time.
-    #[schema(example = "good")]
-    status: &'static str,
-    /// Good from then on.
-    #[schema(value_type = String, format = DateTime)]
-    good_from: Shown<LogTime>,
-    /// Good before then.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    good_until: Option<Shown<LogTime>>,
-    /// When the key was set.
-    #[schema(value_type = String, format = DateTime)]
-    set_at: Shown<LogTime>,
-    /// When it was revoked before its expiry.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, format = DateTime)]
-    ended_at: Option<Shown<LogTime>>,
-}
-
-impl SpKeyBody {
-    fn of(sp: SpId, id: SpKeyId, key: &SpKey, now: LogTime) -> Self {
-        Self {
-            key_id: Shown(id),
-            signature_key_id: format!("{sp}/{id}"),
-            algorithm: key.algorithm.name(),
-            public_key: match &key.material {
-                SpKeyMaterial::Public(bytes) => Some(hex::encode(bytes)),
-                SpKeyMaterial::Secret(_) => None,
-            },
-            status: match key {
-                _ if key.ended_at.is_some() => "ended",
-                _ if key.is_good_at(now) => "good",
-                _ if key.is_open_at(now) => "waiting",
-                _ => "over",
-            },
-            good_from: Shown(key.good_from),
-            good_until: key.good_until.map(Shown),
-            set_at: Shown(key.set_at),
-            ended_at: key.ended_at.map(Shown),
+fn key_info(sp: SpId, id: SpKeyId, key: &SpKey, now: LogTime) -> SpKeyInfo {
+    SpKeyInfo {
+        key_id: id.to_string(),
+        signature_key_id: format!("{sp}/{id}"),
+        algorithm: key.algorithm.name().to_owned(),
+        public_key: match &key.material {
+            SpKeyMaterial::Public(bytes) => Some(hex::encode(bytes)),
+            SpKeyMaterial::Secret(_) => None,
+        },
+        status: match key {
+            _ if key.ended_at.is_some() => "ended",
+            _ if key.is_good_at(now) => "good",
+            _ if key.is_open_at(now) => "waiting",
+            _ => "over",
         }
+        .to_owned(),
+        good_from: key.good_from.to_string(),
+        good_until: key.good_until.as_ref().map(ToString::to_string),
+        set_at: key.set_at.to_string(),
+        ended_at: key.ended_at.as_ref().map(ToString::to_string),
     }
-}
-
-/// The keys of an SP.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = SpKeys)]
-pub(crate) struct SpKeysBody {
-    /// Keys in order of their ids; revoked ones for as long as they are remembered.
-    keys: Vec<SpKeyBody>,
-    /// Position in the province's log that this shows.
-    log_index: u64,
 }
 
 /// A key that was set or ended.
@@ -245,7 +200,7 @@ pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer
 #[utoipa::path(
     get, path = "/v1/sps/{id}/keys", tag = "catalogue", operation_id = "list_sp_keys",
     params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
-    responses((status = 200, description = "The keys", body = SpKeysBody)),
+    responses((status = 200, description = "The keys", body = SpKeysResponse)),
 )]
 pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
@@ -254,8 +209,8 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let look = |state: &mpss_domain::State| {
         state.sp(sp)?;
         let now = state.now().max(wall);
-        let keys = state.sp_keys(sp).map(|(id, key)| SpKeyBody::of(sp, id, key, now)).collect();
-        Some(SpKeysBody { keys, log_index: state.index() })
+        let keys = state.sp_keys(sp).map(|(id, key)| key_info(sp, id, key, now)).collect();
+        Some(SpKeysResponse { keys, log_index: state.index() })
     };
     let body = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
     Ok(response::found(&body.ok_or_else(|| Problem::refused(Refusal::SpNotFound).of_path())?))

@@ -2,16 +2,16 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use mpss_api_types::AdmitSpRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::sps::Sp;
 use mpss_domain::sps::admission::RiskGrade;
 use mpss_domain::{LogTime, Outcome, ProvinceId, Refusal, SpId, Verb, command};
 use mpss_http::validation::field::{self, Shown};
-use mpss_http::validation::json::Str;
 use mpss_http::validation::text;
 use mpss_http::{Problem, response};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
@@ -37,21 +37,6 @@ pub(super) fn routes() -> Vec<Route> {
 const PAGE_MAX: usize = 500;
 /// SPs on one page when nothing is said.
 const PAGE_USUAL: usize = 100;
-
-/// A request to admit an SP.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = AdmitSp)]
-pub(crate) struct AdmitSpAsk<'a> {
-    /// Its name.
-    #[serde(borrow)]
-    #[schema(value_type = String, max_length = 64, example = "Pearl River Lottery")]
-    name: Str<'a>,
-    /// URL that delivery notices are posted to.
-    #[serde(borrow)]
-    #[schema(value_type = String, format = "uri", example = "http://sp.example/notices")]
-    notice_url: Str<'a>,
-}
 
 /// An SP.
 #[derive(Debug, Serialize, ToSchema)]
@@ -105,12 +90,12 @@ const fn status(suspended: bool) -> &'static str {
 /// At the province whose node is asked.
 #[utoipa::path(
     post, path = "/v1/sps", tag = "catalogue", operation_id = "admit_sp",
-    request_body = AdmitSpAsk<'_>,
+    request_body = AdmitSpRequest<'_>,
     responses((status = 201, description = "Admitted", body = SpBody<'_>)),
 )]
 pub(crate) async fn admit(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;
-    let ask: AdmitSpAsk<'_> = call.json()?;
+    let ask: AdmitSpRequest<'_> = call.json()?;
     let name = text::text("name", ask.name.as_str(), text::NAME_CHARS_MAX)?;
     let notice_url = text::url("notice_url", ask.notice_url.as_str())?;
     let reply = api.propose(call.request(key, &ask), Verb::AdmitSp(command::AdmitSp { name, notice_url })).await?;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use axum::extract::State;
+use mpss_api_types::OrderApproval;
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_domain::staff::people::PersonChange;
@@ -84,28 +85,12 @@ pub struct ActPosting {
     pub amount: String,
 }
 
-/// An approved act, as its order shows it.
-#[derive(Debug, Clone, Serialize, ToSchema)]
-#[schema(as = Approval)]
-pub(crate) struct ApprovalPart {
-    /// The act.
-    act_id: String,
-    /// The person who asked.
-    who: String,
-    /// The person who approved.
-    second: String,
-    /// The log index of its entries in the timeline.
-    log_index: u64,
-}
-
-impl ApprovalPart {
-    pub(crate) fn of((act, row): (ActId, Approval)) -> Self {
-        Self {
-            act_id: act.to_string(),
-            who: row.maker.to_string(),
-            second: row.second.to_string(),
-            log_index: row.index,
-        }
+pub(crate) fn order_approval((act, row): (ActId, Approval)) -> OrderApproval {
+    OrderApproval {
+        act_id: act.to_string(),
+        who: row.maker.to_string(),
+        second: row.second.to_string(),
+        log_index: row.index,
     }
 }
 

@@ -1,10 +1,7 @@
 //! Strict JSON parsing: unknown fields, duplicate fields and trailing data are rejected, and errors name the field.
 
-use std::borrow::Cow;
-use std::fmt;
-
-use serde::de::{Deserialize, Deserializer, Visitor};
-use serde::{Serialize, Serializer};
+pub use mpss_api_types::{Secret, Str};
+use serde::Deserialize;
 
 use crate::{EdgeCode, Problem};
 
@@ -84,83 +81,6 @@ fn to_problem(path: String, error: &serde_json::Error) -> Problem {
 
 fn between<'a>(text: &'a str, before: &str, after: &str) -> Option<&'a str> {
     text.strip_prefix(before)?.split_once(after).map(|(name, _)| name)
-}
-
-/// A JSON string, borrowed from the body unless it holds escapes.
-#[derive(Clone, PartialEq, Eq)]
-pub struct Str<'a>(Cow<'a, str>);
-
-impl Str<'_> {
-    /// Returns the string.
-    pub fn as_str(&self) -> &str {
-        &self.0
-    }
-
-    /// Creates a string from `value`, for types that are both deserialized and serialized.
-    pub fn shown(value: &impl fmt::Display) -> Str<'static> {
-        Str(Cow::Owned(value.to_string()))
-    }
-}
-
-impl fmt::Debug for Str<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Debug::fmt(&self.0, f)
-    }
-}
-
-impl<'de: 'a, 'a> Deserialize<'de> for Str<'a> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct Text;
-        impl<'de> Visitor<'de> for Text {
-            type Value = Str<'de>;
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a JSON string")
-            }
-            fn visit_borrowed_str<E>(self, text: &'de str) -> Result<Str<'de>, E> {
-                Ok(Str(Cow::Borrowed(text)))
-            }
-            fn visit_str<E>(self, text: &str) -> Result<Str<'de>, E> {
-                Ok(Str(Cow::Owned(text.to_owned())))
-            }
-        }
-        deserializer.deserialize_str(Text)
-    }
-}
-
-impl Serialize for Str<'_> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_str(&self.0)
-    }
-}
-
-/// A secret in a request. `Serialize` and `Debug` never output it.
-#[derive(Clone)]
-pub struct Secret<'a>(Str<'a>);
-
-impl Secret<'_> {
-    /// Returns the secret in plaintext.
-    pub fn reveal(&self) -> &str {
-        self.0.as_str()
-    }
-}
-
-impl<'de: 'a, 'a> Deserialize<'de> for Secret<'a> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        Str::deserialize(deserializer).map(Self)
-    }
-}
-
-/// Serializes as `null`, so that a request's digest reveals nothing about a password.
-impl Serialize for Secret<'_> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_unit()
-    }
-}
-
-impl fmt::Debug for Secret<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Secret(******)")
-    }
 }
 
 #[cfg(test)]
@@ -244,13 +164,5 @@ mod tests {
     fn error_does_not_echo_the_value() {
         let problem = parse::<Sample<'_>>(b"{\"name\":908172,\"count\":1}").err().expect("refused");
         assert!(!format!("{problem:?}").contains("908172"));
-    }
-
-    #[test]
-    fn strings_are_borrowed_unless_escaped() {
-        let plain = Str::deserialize(&mut serde_json::Deserializer::from_slice(b"\"abc\"")).expect("text");
-        assert!(matches!(plain.0, Cow::Borrowed("abc")));
-        let escaped = Str::deserialize(&mut serde_json::Deserializer::from_slice(b"\"a\\u0062c\"")).expect("text");
-        assert_eq!(escaped.as_str(), "abc");
     }
 }

@@ -82,6 +82,11 @@ impl Cell {
         Self::count(yuan(amount))
     }
 
+    /// Like [`Cell::money_if_any`], for an amount in yuan.
+    pub(crate) fn yuan_if_any(amount: &str) -> Self {
+        Self::money_if_any(mpss_core::amount::parse_amount(amount).unwrap_or(Money::ZERO))
+    }
+
     /// An RFC 3339 timestamp, shown in China Standard Time.
     pub(crate) fn timestamp(time: &str) -> Self {
         Self::text(china_time(time, 19))

@@ -7,6 +7,7 @@ use mpss_domain::accounting::balancing::{Adjustment, AdjustmentStatus};
 use mpss_domain::accounting::settlement::{Settlement, SettlementStatus};
 use mpss_domain::staff::{Act, ActStatus, AskedAct};
 use mpss_domain::{Money, Refusal, State, Verb};
+use serde::de::IgnoredAny;
 use serde_json::json;
 
 use super::console::{Console, refusal_problem, selected_ids};
@@ -14,7 +15,6 @@ use super::{adjustment, statement};
 use crate::builder::{Cell, Form, PageBuilder, ROWS, Table};
 use crate::request::{PageRequest, PageResult};
 use crate::routes::APPROVALS;
-use crate::view::IgnoredBody;
 
 /// Items pending approval, oldest first.
 pub(super) struct PendingApprovals<'a> {
@@ -198,7 +198,5 @@ pub(super) async fn terms(request: PageRequest) -> PageResult {
         let path: Vec<_> = path.iter().map(String::as_str).chain(["approval"]).collect();
         console.change(&path, json!({ "decision": request.form.get("decision"), "act_id": id })).await
     };
-    Ok(decided
-        .await
-        .map_or_else(|problem| render(&console, Some(&problem)), |IgnoredBody {}| request.redirect(APPROVALS)))
+    Ok(decided.await.map_or_else(|problem| render(&console, Some(&problem)), |IgnoredAny| request.redirect(APPROVALS)))
 }

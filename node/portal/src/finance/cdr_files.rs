@@ -4,13 +4,13 @@ use axum::response::Response;
 use mpss_api::ApiProblem;
 use mpss_domain::accounting::cdrs::CdrFileRow;
 use mpss_domain::staff::Act;
+use serde::de::IgnoredAny;
 
 use super::console::Console;
 use super::labels::Labelled;
 use crate::builder::{Cell, Form, Table, Tone};
 use crate::request::{PageRequest, PageResult};
 use crate::routes::{CDR_FILES, DIFFERENCES};
-use crate::view::IgnoredBody;
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     Ok(render(&Console::open(&request, Act::CdrRead).await?, None))
@@ -87,7 +87,7 @@ fn receipt(console: &Console<'_>, row: &CdrFileRow) -> Cell {
 pub(super) async fn close(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Act::CdrClose).await?;
     let closed = console.change(&["cdr-files", "close"], serde_json::json!({})).await;
-    Ok(closed.map_or_else(|problem| render(&console, Some(&problem)), |IgnoredBody {}| request.redirect(CDR_FILES)))
+    Ok(closed.map_or_else(|problem| render(&console, Some(&problem)), |IgnoredAny| request.redirect(CDR_FILES)))
 }
 
 pub(super) async fn file(request: PageRequest) -> PageResult {

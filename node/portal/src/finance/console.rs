@@ -6,18 +6,18 @@ use axum::http::HeaderValue;
 use axum::http::header::{CACHE_CONTROL, CONTENT_DISPOSITION};
 use axum::response::Response;
 use mpss_api::ApiProblem;
+use mpss_api_types::Request;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::staff::Act;
 use mpss_domain::{BusinessDay, LogTime, Refusal, SpId, State};
 use mpss_http::percent::encoded;
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Value, json};
 
 use crate::builder::{Cell, PageBuilder};
 use crate::lang::Lang;
 use crate::request::{ErrorPage, PageRequest, PageResult};
 use crate::routes::FINANCE_NAV;
-use crate::view::IgnoredBody;
 
 /// Context of one request for an accounting page.
 pub(crate) struct Console<'a> {
@@ -122,18 +122,19 @@ impl<'a> Console<'a> {
 
     /// Posts `body` to the API as the signed-in user, at most once per submitted form.
     pub(super) async fn change<T: DeserializeOwned>(&self, path: &[&str], body: Value) -> Result<T, ApiProblem> {
-        self.request.api().post(path, &self.key(path)?, Some(&body)).await
+        self.request.api().call(Request::at("POST", path).with_key(self.key(path)?).json(body)).await
     }
 
     /// Posts the form's `decision` for item `id` of the API collection `of`.
     pub(super) async fn decide(&self, of: &str, id: &str) -> Result<(), ApiProblem> {
         let body = json!({ "decision": self.request.form.get("decision") });
-        self.change(&[of, id, "decision"], body).await.map(|IgnoredBody {}| ())
+        self.change(&[of, id, "decision"], body).await.map(|IgnoredAny| ())
     }
 
     /// Streams a file from the API as an attachment called `name`.
     pub(crate) async fn download(&self, path: &[&str], query: &[(&str, &str)], name: &str) -> PageResult {
-        let file = self.request.or_error_page(self.request.api().download(path, query).await)?;
+        let file =
+            self.request.or_error_page(self.request.api().download(Request::at("GET", path).query(query)).await)?;
         Ok(self.attachment(file, name))
     }
 

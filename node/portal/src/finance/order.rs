@@ -1,5 +1,6 @@
 //! Order page for finance staff. The order is read through the API, which audits the access.
 
+use mpss_api_types::endpoints;
 use mpss_domain::staff::Act;
 
 use super::console::Console;
@@ -7,14 +8,13 @@ use crate::builder::Cell;
 use crate::labels::label;
 use crate::request::{PageRequest, PageResult};
 use crate::routes::ORDERS;
-use crate::view::Order;
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Act::AccountingRead).await?;
     if !request.can(Act::OrderLook) {
         return Err(request.not_found().into());
     }
-    let order: Order = request.or_error_page(request.api().get(&["orders", request.id()], &[]).await)?;
+    let order = request.or_error_page(request.api().call(endpoints::order(request.id())).await)?;
     let account = order.account_kind.as_deref().map(|kind| label(console.lang, kind));
     let extra = vec![
         (console.t("商户", "Merchant"), Cell::text(&order.product.sp_name)),

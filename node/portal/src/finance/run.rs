@@ -7,6 +7,7 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::IntoResponse;
 use data_encoding::HEXLOWER;
 use mpss_api::ApiProblem;
+use mpss_api_types::Request;
 use mpss_domain::Money;
 use mpss_domain::accounting::reconciliation::{Class, Run, RunStatus};
 use mpss_domain::audit::notes::Note;
@@ -96,7 +97,8 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 
 async fn add_progress(console: &Console<'_>, page: &mut PageBuilder<'_>) {
     // Only the leader knows the progress. If it is unreachable, the bar is indeterminate.
-    let response = console.request.api().get::<RunResponse>(&["reconciliations", console.request.id()], &[]).await;
+    let response =
+        console.request.api().call(Request::<RunResponse>::at("GET", &["reconciliations", console.request.id()])).await;
     let progress = response.ok().and_then(|response| response.progress).filter(|progress| progress.of > 0);
     let phase = match progress.as_ref().map(|progress| progress.phase.as_str()) {
         Some("reading") => console.t("正在读取我方流水", "Reading our records"),

@@ -9,6 +9,7 @@ use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::lines::LineKind;
 use mpss_domain::accounting::settlement::{Settlement, SettlementKind, SettlementStatus};
 use mpss_domain::staff::Act;
+use serde::de::IgnoredAny;
 use serde_json::json;
 
 use super::approvals;
@@ -17,7 +18,6 @@ use super::labels::Labelled;
 use crate::builder::{Cell, Form, PageBuilder, ROWS, Table};
 use crate::request::{ErrorPage, PageRequest, PageResult};
 use crate::routes::{BALANCES, ORDERS, SETTLEMENT, SETTLEMENTS};
-use crate::view::IgnoredBody;
 
 /// Returns the parent paths of the settlement and order pages for the signed-in user.
 fn parent_paths(console: &Console<'_>) -> (&'static str, &'static str) {
@@ -247,7 +247,7 @@ pub(super) async fn record_payout(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Act::PayoutRelease).await?;
     let result =
         console.change(&["settlements", request.id(), "payout"], json!({ "result": request.form.get("result") })).await;
-    after(&console, result.map(|IgnoredBody {}| ())).await
+    after(&console, result.map(|IgnoredAny| ())).await
 }
 
 pub(super) async fn file(request: PageRequest) -> PageResult {

@@ -1,6 +1,7 @@
 //! Upload form for reconciliation files, and streaming of an uploaded file to the API.
 
 use mpss_api::ApiProblem;
+use mpss_api_types::Request;
 use mpss_domain::accounting::Counterparty;
 use mpss_formats::Layout;
 use mpss_http::EdgeCode;
@@ -68,5 +69,6 @@ pub(crate) async fn forward<T: DeserializeOwned>(
     let file = upload.ok_or(EdgeCode::BodyIncomplete)?.into_body();
     let present = fields.iter().filter_map(|name| Some((*name, console.request.form.non_empty(name)?)));
     let query: Vec<_> = present.collect();
-    console.request.api().upload((path, &query), &console.key(path)?, ("text/csv", file)).await
+    let call = Request::at("POST", path).query(&query).with_key(console.key(path)?);
+    console.request.api().upload(call.header("content-type", "text/csv"), file).await
 }

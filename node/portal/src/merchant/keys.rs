@@ -1,11 +1,12 @@
 //! A merchant's request-signing keys. The form accepts public keys only.
 
 use mpss_api::ApiProblem;
+use mpss_api_types::{Request, SpKeyInfo, SpKeysResponse, endpoints};
+use serde::de::IgnoredAny;
 use serde_json::json;
 
 use crate::builder::{Cell, Field, Form, PageBuilder, Table};
 use crate::request::{PageRequest, PageResult};
-use crate::view::{IgnoredBody, Key, Keys};
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     render(&request, None).await
@@ -13,7 +14,8 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 
 async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResult {
     let (_, sp) = request.require_merchant()?;
-    let Keys { keys } = request.or_error_page(request.api().get(&["sps", &sp.to_string(), "keys"], &[]).await)?;
+    let SpKeysResponse { keys, .. } =
+        request.or_error_page(request.api().call(endpoints::sp_keys(&sp.to_string())).await)?;
     let mut page = PageBuilder::new(request, request.t("密钥", "Keys"), "/sp/keys");
     page.hint(request.t(
         "用于验证商户接口请求的签名。私钥请自行保管。",
@@ -21,7 +23,7 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     ));
     let (name, algorithm) = (request.t("密钥名称", "Key name"), request.t("算法", "Algorithm"));
     let mut table = Table::new([name, algorithm, request.t("状态", "Status"), request.t("操作", "Actions")]);
-    for Key { key_id, algorithm, status } in keys {
+    for SpKeyInfo { key_id, algorithm, status, .. } in keys {
         let revoke = matches!(status.as_str(), "good" | "waiting").then(|| {
             let consequence = request
                 .t("撤销后，用该密钥签名的请求立即失效。", "Requests signed with this key are rejected immediately.");
@@ -58,13 +60,17 @@ pub(super) async fn revoke(request: PageRequest) -> PageResult {
 async fn submit(request: PageRequest, fields: &[&str], action: &[&str]) -> PageResult {
     let (name, sp) = request.require_merchant()?;
     let sp = sp.to_string();
-    let body = fields.iter().map(|field| ((*field).to_owned(), json!(request.form.get(field)))).collect();
+    let body: serde_json::Value =
+        fields.iter().map(|field| ((*field).to_owned(), json!(request.form.get(field)))).collect();
     let done = async {
         let key = request.idempotency_key(&name)?;
-        request.api().post::<IgnoredBody>(&[&["sps", &sp], action].concat(), &key, Some(&body)).await
+        request
+            .api()
+            .call(Request::<IgnoredAny>::at("POST", &[&["sps", &sp], action].concat()).with_key(key).json(body))
+            .await
     };
     match done.await {
-        Ok(IgnoredBody {}) => Ok(request.redirect("/sp/keys")),
+        Ok(_) => Ok(request.redirect("/sp/keys")),
         Err(problem) => render(&request, Some(&problem)).await,
     }
 }

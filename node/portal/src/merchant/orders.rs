@@ -4,6 +4,7 @@ use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use mpss_api::ApiProblem;
+use mpss_api_types::{OrderResponse, endpoints};
 use mpss_core::amount::Yuan;
 use mpss_core::request_error::RequestError;
 use mpss_core::sp_orders::SpOrders;
@@ -12,13 +13,11 @@ use mpss_domain::{LogTime, OrderId, SpId, State};
 use mpss_formats::csv;
 use mpss_http::percent::encoded;
 use mpss_http::validation::field;
-use serde_json::json;
 
 use crate::builder::{Cell, Field, Form, PageBuilder, Table};
 use crate::labels::label;
 use crate::layout::china_time;
 use crate::request::{ErrorPage, PageRequest, PageResult};
-use crate::view::{IgnoredBody, Order, fen};
 
 /// Approximate maximum number of orders in an export.
 const FILE_ROWS_MAX: usize = 500_000;
@@ -75,7 +74,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
             Cell::text(&row.buyer),
             Cell::count(row.quantity),
             Cell::yuan(&row.amount),
-            Cell::money_if_any(fen(&row.refunded)),
+            Cell::yuan_if_any(&row.refunded),
             Cell::status(request.lang, row.status),
         ]);
     }
@@ -183,14 +182,14 @@ pub(super) async fn file(request: PageRequest) -> PageResult {
 }
 
 /// Returns the order in the path, or a 404 page if it belongs to another merchant.
-async fn own_order(request: &PageRequest, sp: SpId) -> Result<Order, ErrorPage> {
+async fn own_order(request: &PageRequest, sp: SpId) -> Result<OrderResponse, ErrorPage> {
     let id = request.id().parse::<OrderId>().map_err(|_| request.not_found())?;
     let read = |state: &State| state.order(id).is_some_and(|order| order.sp == sp);
     let is_own = request.portal.context.replica.read_linearizable_about(id, read).await;
     if !request.or_error_page(is_own.map_err(|error| RequestError::from(error).into()))? {
         return Err(request.not_found().into());
     }
-    request.or_error_page(request.api().get(&["orders", request.id()], &[]).await)
+    request.or_error_page(request.api().call(endpoints::order(request.id())).await)
 }
 
 pub(super) async fn show_one(request: PageRequest) -> PageResult {
@@ -199,7 +198,7 @@ pub(super) async fn show_one(request: PageRequest) -> PageResult {
     Ok(render(&request, &order, None))
 }
 
-fn render(request: &PageRequest, order: &Order, problem: Option<&ApiProblem>) -> Response {
+fn render(request: &PageRequest, order: &OrderResponse, problem: Option<&ApiProblem>) -> Response {
     let mut page = crate::orders::details(request, "/sp/orders", order, Vec::new());
     page.layout.refresh = order.is_open();
     if let Some(refundable) = order.refundable() {
@@ -221,12 +220,11 @@ pub(super) async fn refund(request: PageRequest) -> PageResult {
     let (name, sp) = request.require_merchant()?;
     let order = own_order(&request, sp).await?;
     let done = async {
-        let body = json!({ "amount": request.form.get("amount"), "reason": request.form.get("reason") });
-        let key = request.idempotency_key(&name)?;
-        request.api().post::<IgnoredBody>(&["orders", &order.order_id, "refunds"], &key, Some(&body)).await
+        let call = endpoints::refund_order(&order.order_id, request.form.get("amount"), request.form.get("reason"));
+        request.api().call(call.with_key(request.idempotency_key(&name)?)).await
     };
     match done.await {
-        Ok(IgnoredBody {}) => Ok(request.redirect(&format!("/sp/orders/{}", order.order_id))),
+        Ok(_) => Ok(request.redirect(&format!("/sp/orders/{}", order.order_id))),
         Err(problem) => Ok(render(&request, &order, Some(&problem))),
     }
 }

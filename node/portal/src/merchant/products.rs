@@ -2,14 +2,13 @@
 
 use axum::response::Response;
 use mpss_api::ApiProblem;
+use mpss_api_types::{ProductRequest, ProductResponse, endpoints};
 use mpss_domain::{SpId, State};
-use serde_json::{Value, json};
 
 use crate::builder::{Cell, Field, Form, PageBuilder, Table};
 use crate::labels::label;
 use crate::products::{rows, withdraw_form};
 use crate::request::{ErrorPage, PageRequest, PageResult};
-use crate::view::{IgnoredBody, Product};
 
 const APPLICATIONS: [&str; 6] = ["bill_payment", "lottery", "card_sale", "shopping", "pay_per_use", "ticketing"];
 const SCOPES: [&str; 3] = ["local", "roaming", "national"];
@@ -52,7 +51,7 @@ pub(super) async fn form(request: PageRequest) -> PageResult {
 }
 
 /// Renders the form for `product`, or for a new one. Submitted values take precedence over stored ones.
-fn render(request: &PageRequest, product: Option<&Product>, problem: Option<&ApiProblem>) -> Response {
+fn render(request: &PageRequest, product: Option<&ProductResponse>, problem: Option<&ApiProblem>) -> Response {
     let action = product.map_or_else(|| "/sp/goods".to_owned(), |product| format!("/sp/goods/{}", product.product_id));
     let mut page = match product {
         Some(_) => PageBuilder::new(request, request.t("修改商品", "Edit product"), &action),
@@ -72,7 +71,7 @@ fn render(request: &PageRequest, product: Option<&Product>, problem: Option<&Api
     }
 
     let [title, application, scope, price, deadline] = match product.filter(|_| request.form.all("title").is_empty()) {
-        Some(Product { title, application, scope, price, delivery_deadline_ms, .. }) => {
+        Some(ProductResponse { title, application, scope, price, delivery_deadline_ms, .. }) => {
             [title, application, scope, price, &delivery_deadline_ms.to_string()].map(String::clone)
         }
         None => FIELDS.map(|name| request.form.get(name).to_owned()),
@@ -93,33 +92,27 @@ fn render(request: &PageRequest, product: Option<&Product>, problem: Option<&Api
 }
 
 /// Builds the API request body from the submitted product form.
-fn terms(request: &PageRequest, sp: SpId) -> Value {
+fn terms(request: &PageRequest, sp: SpId) -> ProductRequest<'_> {
     let [title, application, scope, price, deadline] = FIELDS.map(|name| request.form.get(name));
-    let mut terms = json!({
-        "sp_id": sp.to_string(), "title": title, "application": application,
-        "scope": scope, "price": price,
-    });
-    if let Ok(deadline_ms) = deadline.parse::<u32>() {
-        terms["delivery_deadline_ms"] = deadline_ms.into();
-    }
-    terms
+    let terms = ProductRequest::new("", title, application, scope, price);
+    ProductRequest { sp_id: sp.to_string().into(), delivery_deadline_ms: deadline.parse().ok(), ..terms }
 }
 
 pub(super) async fn upload(request: PageRequest) -> PageResult {
     let (name, sp) = request.require_merchant()?;
     let done = async {
         let key = request.idempotency_key(&name)?;
-        request.api().post::<IgnoredBody>(&["products"], &key, Some(&terms(&request, sp))).await
+        request.api().call(endpoints::upload_product(&terms(&request, sp)).with_key(key)).await
     };
     match done.await {
-        Ok(IgnoredBody {}) => Ok(request.redirect("/sp")),
+        Ok(_) => Ok(request.redirect("/sp")),
         Err(problem) => Ok(render(&request, None, Some(&problem))),
     }
 }
 
 /// Returns the product in the path, or a 404 page if it belongs to another merchant.
-async fn own_product(request: &PageRequest, sp: SpId) -> Result<Product, ErrorPage> {
-    let found = request.api().get::<Product>(&["products", request.id()], &[]).await;
+async fn own_product(request: &PageRequest, sp: SpId) -> Result<ProductResponse, ErrorPage> {
+    let found = request.api().call(endpoints::product(request.id())).await;
     match found {
         Ok(product) if product.sp_id == sp.to_string() => Ok(product),
         Err(problem) if problem.status != 404 => Err(request.error_page(&problem).into()),
@@ -147,15 +140,16 @@ async fn submit(request: PageRequest, amends: bool) -> PageResult {
     let product = own_product(&request, sp).await?;
     let done = async {
         let key = request.idempotency_key(&name)?;
-        let (api, id) = (request.api(), product.product_id.as_str());
-        if amends {
-            api.put::<IgnoredBody>(&["products", id], &key, Some(&terms(&request, sp))).await
+        let id = &product.product_id;
+        let call = if amends {
+            endpoints::change_product(id, &terms(&request, sp)).cast()
         } else {
-            api.post(&["products", id, "withdraw"], &key, None).await
-        }
+            endpoints::withdraw_product(id)
+        };
+        request.api().call(call.with_key(key)).await
     };
     match done.await {
-        Ok(IgnoredBody {}) => Ok(request.redirect("/sp")),
+        Ok(_) => Ok(request.redirect("/sp")),
         Err(problem) => Ok(render(&request, Some(&product), Some(&problem))),
     }
 }

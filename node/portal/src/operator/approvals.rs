@@ -1,14 +1,15 @@
 //! Queue of pending approval requests (maker-checker).
 
 use mpss_api::{ActBody, ApiProblem};
+use mpss_api_types::Request;
 use mpss_domain::staff::Act;
+use serde::de::IgnoredAny;
 use serde_json::json;
 
 use crate::builder::{Cell, Form, PageBuilder, Table};
 use crate::labels::label;
 use crate::request::{PageRequest, PageResult};
 use crate::routes::PENDING_APPROVALS;
-use crate::view::IgnoredBody;
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     render(&request, None).await
@@ -17,9 +18,10 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResult {
     request.staff_name().ok_or_else(|| request.not_signed_in())?;
     let after = request.query.non_empty("after").map(|after| ("after", after));
-    let approvals: Vec<ActBody> = request.or_error_page(request.api().get(&["acts"], after.as_slice()).await)?;
+    let approvals: Vec<ActBody> =
+        request.or_error_page(request.api().call(Request::at("GET", &["acts"]).query(after.as_slice())).await)?;
     let decided: Option<ActBody> = match request.query.non_empty("decided") {
-        Some(id) => request.or_error_page(request.api().get(&["acts", id], &[]).await)?,
+        Some(id) => request.or_error_page(request.api().call(Request::at("GET", &["acts", id])).await)?,
         None => None,
     };
     let mut page = PageBuilder::new(request, request.t("待复核", "Pending approvals"), PENDING_APPROVALS);
@@ -92,8 +94,8 @@ pub(super) async fn decide(request: PageRequest) -> PageResult {
         request.or_error_page(request.idempotency_key(request.staff_name().ok_or_else(|| request.not_signed_in())?))?;
     let body =
         json!({ "approved": request.form.get("decision") == "approve", "reason": request.form.non_empty("reason") });
-    match request.api().post(&["acts", request.id(), "decision"], &key, Some(&body)).await {
-        Ok(IgnoredBody {}) => Ok(request.redirect(&format!("{PENDING_APPROVALS}?decided={}", request.id()))),
+    match request.api().call(Request::at("POST", &["acts", request.id(), "decision"]).with_key(key).json(body)).await {
+        Ok(IgnoredAny) => Ok(request.redirect(&format!("{PENDING_APPROVALS}?decided={}", request.id()))),
         Err(problem) => render(&request, Some(&problem)).await,
     }
 }

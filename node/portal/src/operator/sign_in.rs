@@ -3,17 +3,18 @@
 use axum::Extension;
 use axum::response::Response;
 use mpss_api::ApiProblem;
+use mpss_api_types::Request;
 use mpss_core::request_error::RequestError;
 use mpss_core::staff::built_in::{self, USERS};
 use mpss_domain::staff::Name;
 use mpss_domain::{Refusal, Reply};
 use mpss_runtime::real::handshake::Client;
+use serde::de::IgnoredAny;
 
 use crate::builder::{Cell, Field, Form, PageBuilder};
 use crate::request::{PageRequest, PageResult};
 use crate::routes::SIGN_IN;
 use crate::session::Identity;
-use crate::view::IgnoredBody;
 
 pub(super) async fn show(request: PageRequest) -> Response {
     render(&request, None)
@@ -81,8 +82,9 @@ pub(super) fn enter(mut request: PageRequest, result: Result<(Name, Reply), ApiP
 
 pub(super) async fn sign_out(mut request: PageRequest) -> PageResult {
     if request.rights.is_some() {
-        let IgnoredBody {} =
-            request.or_error_page(request.api().post(&["staff-sessions", "end"], "sign-out", None).await)?;
+        let IgnoredAny = request.or_error_page(
+            request.api().call(Request::at("POST", &["staff-sessions", "end"]).with_key("sign-out")).await,
+        )?;
     }
     request.end_session();
     Ok(request.redirect(SIGN_IN))

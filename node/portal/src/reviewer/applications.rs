@@ -1,12 +1,12 @@
 //! Review of merchant applications and their documents.
 
 use mpss_api::ApiProblem;
+use mpss_api_types::{ApplicationResponse, endpoints};
 
 use super::submit;
 use crate::builder::{Cell, Field, Form, PageBuilder, Table};
 use crate::labels::label;
 use crate::request::{PageRequest, PageResult};
-use crate::view::{Application, Applications};
 
 /// Number of applications shown, oldest first.
 const ROWS: &str = "50";
@@ -17,8 +17,8 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 
 async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResult {
     request.require_reviewer()?;
-    let query = [("status", "in_review"), ("limit", ROWS)];
-    let Applications { applications } = request.or_error_page(request.api().get(&["sp-applications"], &query).await)?;
+    let found = request.api().call(endpoints::sp_applications("in_review").query(&[("limit", ROWS)])).await;
+    let applications = request.or_error_page(found)?.applications;
     let mut page = PageBuilder::new(request, request.t("商户申请", "Merchant applications"), "/desk/applications");
     if applications.is_empty() {
         page.empty_state(request.t("暂无待审核的商户申请。", "No applications to review."));
@@ -29,8 +29,8 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     Ok(page.render(problem))
 }
 
-fn add_application(request: &PageRequest, page: &mut PageBuilder<'_>, application: &Application) {
-    let Application { application_id, contact_name, contact_phone, settlement_bank, .. } = application;
+fn add_application(request: &PageRequest, page: &mut PageBuilder<'_>, application: &ApplicationResponse) {
+    let ApplicationResponse { application_id, contact_name, contact_phone, settlement_bank, .. } = application;
     let account = format!("{settlement_bank} **** {}", application.settlement_account_last_four);
     page.heading(&application.name);
     page.facts(vec![
@@ -49,7 +49,7 @@ fn add_application(request: &PageRequest, page: &mut PageBuilder<'_>, applicatio
     ]);
     for document in &application.documents {
         let kind = label(request.lang, &document.kind);
-        documents.row([kind, &document.number, &document.valid_until, &document.file].map(Cell::text));
+        documents.row([kind, &*document.number, &*document.valid_until, &*document.file].map(Cell::text));
     }
     page.table(documents);
 

@@ -3,11 +3,12 @@
 
 use axum::routing::{get, post};
 use mpss_api::ApiProblem;
+use mpss_api_types::Request;
+use serde::de::IgnoredAny;
 use serde_json::json;
 
 use crate::request::PageRequest;
 use crate::routes::{GET, POST, Pages};
-use crate::view::IgnoredBody;
 
 mod applications;
 mod merchants;
@@ -39,6 +40,7 @@ async fn submit(request: &PageRequest, reviewer: &str, [of, action]: [&str; 2]) 
         body
     });
     let key = request.idempotency_key(reviewer)?;
-    let IgnoredBody {} = request.api().post(&[of, request.id(), action], &key, body.as_ref()).await?;
+    let call = Request::<IgnoredAny>::at("POST", &[of, request.id(), action]).with_key(key);
+    request.api().call(body.into_iter().fold(call, Request::json)).await?;
     Ok(())
 }

@@ -2,18 +2,17 @@
 
 use askama::Template;
 use mpss_api::ApiProblem;
+use mpss_api_types::{AccountResponse, ChangeAccountRequest, endpoints};
 use mpss_domain::Msisdn;
-use serde_json::{Value, json};
 
 use crate::layout::Layout;
 use crate::request::{PageRequest, PageResult};
-use crate::view::{Account, IgnoredBody, Subscriber};
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/accounts.html")]
 struct Accounts {
     p: Layout,
-    accounts: Vec<Account>,
+    accounts: Vec<AccountResponse>,
     /// The account whose form was submitted. That form is shown expanded, with its error.
     about: String,
     form: &'static str,
@@ -41,8 +40,8 @@ impl Change {
 
 impl PageRequest {
     /// Returns the subscriber's accounts, wallet first.
-    pub(super) async fn accounts_of(&self, msisdn: Msisdn) -> Result<Vec<Account>, ApiProblem> {
-        let found = self.api().get::<Subscriber>(&["subscribers", &msisdn.to_string()], &[]).await;
+    pub(super) async fn accounts_of(&self, msisdn: Msisdn) -> Result<Vec<AccountResponse>, ApiProblem> {
+        let found = self.api().call(endpoints::subscriber(&msisdn.to_string())).await;
         let mut accounts = found?.accounts;
         // Most used first.
         accounts
@@ -87,29 +86,28 @@ async fn change(request: PageRequest, change: Change) -> PageResult {
         return Ok(request.not_found());
     }
     match call_api(&request, msisdn, change).await {
-        Ok(IgnoredBody {}) => Ok(request.redirect("/accounts")),
+        Ok(_) => Ok(request.redirect("/accounts")),
         Err(problem) => render(&request, msisdn, Some((&problem, change))).await,
     }
 }
 
-async fn call_api(request: &PageRequest, msisdn: Msisdn, change: Change) -> Result<IgnoredBody, ApiProblem> {
-    let (api, account, form) = (request.api(), request.id(), &request.form);
-    let key = request.idempotency_key(&msisdn.to_string())?;
-    let mut body: Value = json!({ "payment_password": form.get("payment_password") });
-    match change {
+async fn call_api(request: &PageRequest, msisdn: Msisdn, change: Change) -> Result<AccountResponse, ApiProblem> {
+    let (account, form, password) = (request.id(), &request.form, request.form.get("payment_password"));
+    let call = match change {
         Change::Limits => {
-            for limit in ["daily_limit", "per_payment_limit"] {
-                body[limit] = form.get(limit).into();
-            }
-            api.patch(&["accounts", account], &key, &body).await
+            let [daily_limit, per_payment_limit] =
+                ["daily_limit", "per_payment_limit"].map(|name| Some(form.get(name).into()));
+            let payment_password = password.into();
+            let body =
+                ChangeAccountRequest { payment_password, new_payment_password: None, daily_limit, per_payment_limit };
+            endpoints::change_account(account, &body)
         }
         Change::Freeze => {
-            if let Some(day) = form.non_empty("thaw_on") {
-                body["until"] = format!("{day}T00:00:00+08:00").into();
-            }
-            api.post(&["accounts", account, "freeze"], &key, Some(&body)).await
+            let until = form.non_empty("thaw_on").map(|day| format!("{day}T00:00:00+08:00"));
+            endpoints::freeze_account(account, password, until)
         }
-        Change::Unfreeze => api.post(&["accounts", account, "unfreeze"], &key, Some(&body)).await,
-        Change::Close => api.post(&["accounts", account, "close"], &key, Some(&body)).await,
-    }
+        Change::Unfreeze => endpoints::unfreeze_account(account, password),
+        Change::Close => endpoints::close_account(account, password),
+    };
+    request.api().call(call.with_key(request.idempotency_key(&msisdn.to_string())?)).await
 }

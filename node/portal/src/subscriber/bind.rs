@@ -4,12 +4,13 @@ use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_api::ApiProblem;
+use mpss_api_types::{Request, endpoints};
+use serde::de::IgnoredAny;
 use serde_json::json;
 
 use super::result::ResultPage;
 use crate::layout::{Layout, ResultBanner};
 use crate::request::{PageRequest, PageResult};
-use crate::view::{BindingRequest, IgnoredBody};
 
 /// Banks by the 8-digit card network institution code of their head office.
 const BANKS: [(&str, &str, &str); 6] = [
@@ -44,8 +45,8 @@ pub(super) async fn submit(request: PageRequest) -> PageResult {
     let number = request.require_subscriber()?.to_string();
     let card = request.form.get("card_number");
     let done = async {
-        let body = json!({ "msisdn": number, "bank": request.form.get("bank"), "card_number": card });
-        request.api().post::<BindingRequest>(&["bindings"], &request.idempotency_key(&number)?, Some(&body)).await
+        let call = endpoints::bind_card(&number, request.form.get("bank"), card);
+        request.api().call(call.with_key(request.idempotency_key(&number)?)).await
     };
     match done.await {
         Ok(binding) => Ok(request.redirect(&format!("/bindings/{}", binding.wish_id))),
@@ -55,7 +56,7 @@ pub(super) async fn submit(request: PageRequest) -> PageResult {
 
 pub(super) async fn result(request: PageRequest) -> PageResult {
     let number = request.require_subscriber()?.to_string();
-    let found = request.api().get::<BindingRequest>(&["bindings", request.id()], &[]).await;
+    let found = request.api().call(endpoints::binding_request(request.id())).await;
     let binding = match found {
         Ok(binding) if binding.msisdn == number => binding,
         Err(problem) if problem.status != 404 && problem.status != 400 => return Ok(request.error_page(&problem)),
@@ -91,11 +92,15 @@ pub(super) async fn confirm(request: PageRequest) -> PageResult {
         let body = json!({ "msisdn": number, "code": form.get("code"), "payment_password": password });
         request
             .api()
-            .post::<IgnoredBody>(&["bindings", "confirm"], &request.idempotency_key(&number)?, Some(&body))
+            .call(
+                Request::<IgnoredAny>::at("POST", &["bindings", "confirm"])
+                    .with_key(request.idempotency_key(&number)?)
+                    .json(body),
+            )
             .await
     };
     match done.await {
-        Ok(IgnoredBody {}) => Ok(request.redirect("/accounts")),
+        Ok(_) => Ok(request.redirect("/accounts")),
         Err(problem) => {
             let (p, status) =
                 request.layout_with_error(request.t("绑定银行卡", "Link a bank card"), "/accounts", Some(&problem));

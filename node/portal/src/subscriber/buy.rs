@@ -2,18 +2,13 @@
 
 use axum::response::Response;
 use mpss_api::ApiProblem;
+use mpss_api_types::{PlaceOrderRequest, Str, endpoints};
 use mpss_http::validation::field;
 use mpss_http::{EdgeCode, Problem};
-use serde_json::{Map, Value, json};
 
 use super::product::{CheckoutInput, render};
 use crate::request::PageRequest;
 use crate::session::Identity;
-use crate::view::OrderResponse;
-
-/// Fields copied to the order unchanged if they are not empty.
-const COPIED_FIELDS: [&str; 6] =
-    ["bill_number", "bill_amount", "recipient_name", "recipient_phone", "recipient_address", "account_kind"];
 
 pub(super) async fn place(mut request: PageRequest) -> Response {
     // A signed-in subscriber's number overrides the form.
@@ -35,24 +30,26 @@ async fn create_order(request: &PageRequest, number: &str) -> Result<(u64, Strin
     let msisdn = field::msisdn("msisdn", number)?;
     let quantity = request.form.non_empty("quantity").unwrap_or("1").parse::<u32>();
     let quantity = quantity.map_err(|_| Problem::field(EdgeCode::OutOfRange, "quantity", "a whole number"))?;
-    let mut order = Map::new();
-    order.insert("msisdn".to_owned(), msisdn.to_string().into());
-    order.insert("product_id".to_owned(), request.id().into());
-    order.insert("quantity".to_owned(), quantity.into());
-    order.insert("channel".to_owned(), "web".into());
-    // The national platform may accept the order, so the buyer's location is explicit.
-    order.insert("location".to_owned(), request.portal.context.province.to_string().into());
-    for name in COPIED_FIELDS {
-        if let Some(value) = request.form.non_empty(name) {
-            order.insert(name.to_owned(), value.into());
-        }
-    }
-    if request.form.get("how") == "sms" {
-        order.insert("confirm_by_sms".to_owned(), json!(true));
-    } else if let Some(password) = request.form.non_empty("payment_password") {
-        order.insert("payment_password".to_owned(), password.into());
-    }
-    let key = request.idempotency_key(&msisdn.to_string())?;
-    let response: OrderResponse = request.api().post(&["orders"], &key, Some(&Value::Object(order))).await?;
-    Ok((msisdn.number(), response.order_id))
+    let (number, confirm_by_sms) = (msisdn.to_string(), request.form.get("how") == "sms");
+    let optional = |name| request.form.non_empty(name).map(Str::from);
+    let order = PlaceOrderRequest {
+        msisdn: number.as_str().into(),
+        product_id: request.id().into(),
+        quantity,
+        account_id: None,
+        account_kind: optional("account_kind"),
+        payment_password: request.form.non_empty("payment_password").filter(|_| !confirm_by_sms).map(Into::into),
+        confirm_by_sms,
+        channel: "web".into(),
+        // The national platform may accept the order, so the buyer's location is explicit.
+        location: Some(request.portal.context.province.to_string().into()),
+        bill_number: optional("bill_number"),
+        bill_amount: optional("bill_amount"),
+        recipient_name: optional("recipient_name"),
+        recipient_phone: optional("recipient_phone"),
+        recipient_address: optional("recipient_address"),
+    };
+    let response =
+        request.api().call(endpoints::place_order(&order).with_key(request.idempotency_key(&number)?)).await?;
+    Ok((msisdn.number(), response.order_id.to_string()))
 }

@@ -1,12 +1,11 @@
 //! Purchase confirmation by SMS code.
 
 use axum::response::Response;
-use serde_json::json;
+use mpss_api_types::endpoints;
 
 use super::order::render;
 use crate::request::PageRequest;
 use crate::session::Identity;
-use crate::view::OrderResponse;
 
 pub(super) async fn decide(mut request: PageRequest) -> Response {
     let own = match request.own_order().await {
@@ -15,12 +14,12 @@ pub(super) async fn decide(mut request: PageRequest) -> Response {
     };
     let number = own.msisdn.to_string();
     let decision = if request.form.get("decision") == "refuse" { "refuse" } else { "agree" };
-    let body = json!({ "msisdn": number, "code": request.form.get("code"), "decision": decision });
+    let call = endpoints::confirm_order(&number, request.form.get("code"), decision);
     let done = match request.idempotency_key(&number) {
-        Ok(key) => request.api().post::<OrderResponse>(&["confirmations"], &key, Some(&body)).await,
+        Ok(key) => request.api().call(call.with_key(key)).await,
         Err(problem) => Err(problem),
     };
-    let order = own.order.order_id.clone();
+    let order = own.order.order_id.to_string();
     match done {
         Ok(confirmed) => {
             if !own.authenticated && confirmed.order_id == order {

@@ -4,11 +4,11 @@ use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_api::ApiProblem;
+use mpss_api_types::{AccountResponse, CatalogueProduct, CatalogueResponse, endpoints};
 
 use crate::layout::Layout;
 use crate::paging::Paged;
 use crate::request::PageRequest;
-use crate::view::{Account, Catalogue, CatalogueItem};
 
 /// Products per page. Search is offered when there are more.
 const ROWS: usize = 30;
@@ -22,10 +22,10 @@ struct HomePage {
     /// True if not signed in, in which case links carry the number.
     guest: bool,
     /// The signed-in subscriber's wallet.
-    wallet: Option<Account>,
+    wallet: Option<AccountResponse>,
     /// Home province of a roaming subscriber.
     roaming_from: Option<String>,
-    products: Paged<CatalogueItem>,
+    products: Paged<CatalogueProduct>,
     /// True if the products exceed one page.
     many: bool,
     /// Search words, as typed; empty for all products.
@@ -40,13 +40,13 @@ impl PageRequest {
     }
 
     /// Returns the products that `number` may buy in this province.
-    pub(super) async fn catalogue(&self, number: &str, explain: bool) -> Result<Catalogue, ApiProblem> {
+    pub(super) async fn catalogue(&self, number: &str, explain: bool) -> Result<CatalogueResponse, ApiProblem> {
         let explain = if explain { "true" } else { "false" };
-        self.api().get(&["catalogue"], &[("msisdn", number), ("explain", explain)]).await
+        self.api().call(endpoints::catalogue(number).query(&[("explain", explain)])).await
     }
 
     /// Returns the signed-in subscriber's wallet, unless it is closed.
-    pub(super) async fn wallet(&self) -> Result<Option<Account>, ApiProblem> {
+    pub(super) async fn wallet(&self) -> Result<Option<AccountResponse>, ApiProblem> {
         let Some(msisdn) = self.subscriber() else { return Ok(None) };
         let accounts = self.accounts_of(msisdn).await?;
         Ok(accounts.into_iter().find(|account| account.kind == "virtual" && account.status != "closed"))

@@ -3,13 +3,12 @@
 
 use askama::Template;
 use mpss_api::ApiProblem;
+use mpss_api_types::{OpenAccountRequest, endpoints};
 use mpss_domain::Msisdn;
-use serde_json::json;
 
 use crate::lang::Lang;
 use crate::layout::Layout;
 use crate::request::{PageRequest, PageResult};
-use crate::view::IgnoredBody;
 
 /// Account kinds opened on this page. Bank accounts are opened by binding a card.
 const KINDS: [&str; 2] = ["virtual", "communication"];
@@ -45,14 +44,12 @@ pub(super) async fn open(request: PageRequest) -> PageResult {
     let msisdn = request.require_subscriber()?;
     let number = msisdn.to_string();
     let done = async {
-        let body = json!({
-            "msisdn": number, "kind": request.form.get("kind"), "payment_password": request.form.get("payment_password"),
-            "language": if request.lang == Lang::English { "en" } else { "zh" },
-        });
-        request.api().post::<IgnoredBody>(&["accounts"], &request.idempotency_key(&number)?, Some(&body)).await
+        let mut body = OpenAccountRequest::new(&number, request.form.get("kind"), request.form.get("payment_password"));
+        body.language = Some(if request.lang == Lang::English { "en" } else { "zh" }.into());
+        request.api().call(endpoints::open_account(&body).with_key(request.idempotency_key(&number)?)).await
     };
     match done.await {
-        Ok(IgnoredBody {}) => Ok(request.redirect("/accounts")),
+        Ok(_) => Ok(request.redirect("/accounts")),
         Err(problem) => render(&request, Some(msisdn), Some(&problem)).await,
     }
 }

@@ -4,23 +4,22 @@ use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_api::ApiProblem;
+use mpss_api_types::{CardsResponse, IssuedTicket, OrderResponse, RevealedCard, endpoints};
 use mpss_domain::{Msisdn, OrderId};
-use serde_json::json;
 
 use crate::layout::{FormError, Layout, ResultBanner};
 use crate::request::PageRequest;
-use crate::view::{Card, Cards, Order, Ticket, Tickets};
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/order.html")]
 struct OrderPage {
     p: Layout,
-    order: Order,
+    order: OrderResponse,
     result: ResultBanner,
-    cards: Vec<Card>,
+    cards: Vec<RevealedCard>,
     /// True if the order has cards that have not been revealed.
     may_reveal: bool,
-    tickets: Vec<Ticket>,
+    tickets: Vec<IssuedTicket>,
     /// True if the order awaits the buyer's confirmation.
     needs_confirmation: bool,
     /// True if the order has shipped and the buyer may confirm receipt.
@@ -29,7 +28,7 @@ struct OrderPage {
 
 /// An order that belongs to the current user.
 pub(super) struct OwnOrder {
-    pub(super) order: Order,
+    pub(super) order: OrderResponse,
     pub(super) msisdn: Msisdn,
     /// True if the buyer gave the payment password or an SMS code.
     pub(super) authenticated: bool,
@@ -48,8 +47,11 @@ impl PageRequest {
             // Does not reveal whether the order exists.
             return Err(self.message(StatusCode::NOT_FOUND, self.t("请先登录。", "Please sign in."), "not_signed_in"));
         };
-        let order: Order =
-            self.api_of_buyer(caller).get(&["orders", id], &[]).await.map_err(|problem| self.unless_found(&problem))?;
+        let order = self
+            .api_of_buyer(caller)
+            .call(endpoints::order(id))
+            .await
+            .map_err(|problem| self.unless_found(&problem))?;
         let is = |msisdn: &Msisdn| order.msisdn == msisdn.to_string();
         if let Some(msisdn) = signed_in.filter(is) {
             return Ok(OwnOrder { order, msisdn, authenticated: true });
@@ -91,11 +93,8 @@ pub(super) async fn render(request: &PageRequest, own: OwnOrder, problem: Option
     }
     let mut tickets = Vec::new();
     if authenticated && order.product.application == "ticketing" && delivered {
-        let number = msisdn.to_string();
-        let found =
-            request.api_of_buyer(msisdn).get(&["orders", &order.order_id, "tickets"], &[("msisdn", &number)]).await;
-        match found {
-            Ok(Tickets { tickets: found }) => tickets = found,
+        match request.api_of_buyer(msisdn).call(endpoints::tickets(&order.order_id, &msisdn.to_string())).await {
+            Ok(found) => tickets = found.tickets,
             Err(problem) => p.error = Some(FormError::of(&problem, request.lang)),
         }
     }
@@ -106,7 +105,7 @@ pub(super) async fn render(request: &PageRequest, own: OwnOrder, problem: Option
 }
 
 /// Returns the order's outcome, worded for its product type.
-fn result_banner(p: &Layout, order: &Order) -> ResultBanner {
+fn result_banner(p: &Layout, order: &OrderResponse) -> ResultBanner {
     match order.status.as_str() {
         "delivered" => ResultBanner::good(match order.product.application.as_str() {
             "bill_payment" => p.t("缴费成功", "Bill paid"),
@@ -127,14 +126,17 @@ fn result_banner(p: &Layout, order: &Order) -> ResultBanner {
 }
 
 /// Returns the cards of an order that have already been revealed.
-async fn revealed_cards(request: &PageRequest, order: &Order, msisdn: Msisdn) -> Result<Vec<Card>, ApiProblem> {
+async fn revealed_cards(
+    request: &PageRequest,
+    order: &OrderResponse,
+    msisdn: Msisdn,
+) -> Result<Vec<RevealedCard>, ApiProblem> {
     reveal(request, &order.order_id, msisdn).await.map(|cards| cards.cards)
 }
 
 /// Reveals the cards of an order. The first call is irreversible.
-pub(super) async fn reveal(request: &PageRequest, order: &str, msisdn: Msisdn) -> Result<Cards, ApiProblem> {
+pub(super) async fn reveal(request: &PageRequest, order: &str, msisdn: Msisdn) -> Result<CardsResponse, ApiProblem> {
     // One idempotency key per order, so that a reload repeats the same request.
     let key = request.portal.session_keys.idempotency_key(&msisdn.to_string(), &format!("cards {order}"));
-    let body = json!({ "msisdn": msisdn.to_string() });
-    request.api_of_buyer(msisdn).post(&["orders", order, "cards"], &key, Some(&body)).await
+    request.api_of_buyer(msisdn).call(endpoints::reveal_cards(order, &msisdn.to_string()).with_key(key)).await
 }

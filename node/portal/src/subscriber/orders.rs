@@ -7,12 +7,12 @@ use askama::Template;
 use axum::http::StatusCode;
 use futures::future::join_all;
 use mpss_api::ApiProblem;
+use mpss_api_types::{OrderResponse, StatementEntry, endpoints};
 use mpss_domain::Msisdn;
 use mpss_http::percent::encoded;
 
 use crate::layout::Layout;
 use crate::request::{PageRequest, PageResult};
-use crate::view::{Entry, Order, Statement};
 
 /// Orders per page.
 const ROWS: usize = 20;
@@ -23,21 +23,21 @@ const LINES: &str = "100";
 #[template(path = "portal/subscriber/orders.html")]
 struct Orders {
     p: Layout,
-    orders: Vec<Order>,
+    orders: Vec<OrderResponse>,
     /// URL of the next older page.
     earlier: Option<String>,
 }
 
 impl PageRequest {
     /// Fetches orders by id, omitting those whose province is unreachable.
-    pub(super) async fn orders_by_id(&self, ids: BTreeSet<&str>) -> BTreeMap<String, Order> {
+    pub(super) async fn orders_by_id(&self, ids: BTreeSet<&str>) -> BTreeMap<String, OrderResponse> {
         let api = self.api();
         let requests = ids.into_iter().map(|id| {
             let api = api.clone();
-            async move { api.get::<Order>(&["orders", id], &[]).await.ok() }
+            async move { api.call(endpoints::order(id)).await.ok() }
         });
         let found = join_all(requests).await.into_iter().flatten();
-        found.map(|order| (order.order_id.clone(), order)).collect()
+        found.map(|order| (order.order_id.to_string(), order)).collect()
     }
 }
 
@@ -45,7 +45,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let msisdn = request.require_subscriber()?;
     let before = request.query.non_empty("before");
     let (purchases, earlier) = request.or_error_page(purchases(&request, msisdn, before).await)?;
-    let ids: Vec<&str> = purchases.iter().filter_map(Entry::order).collect();
+    let ids: Vec<&str> = purchases.iter().filter_map(StatementEntry::order).collect();
     let mut found = request.orders_by_id(ids.iter().copied().collect()).await;
     let orders = ids.iter().filter_map(|id| found.remove(*id)).collect();
     let earlier = earlier.map(|at| format!("/orders?before={}", encoded(&at)));
@@ -58,12 +58,12 @@ async fn purchases(
     request: &PageRequest,
     msisdn: Msisdn,
     before: Option<&str>,
-) -> Result<(Vec<Entry>, Option<String>), ApiProblem> {
+) -> Result<(Vec<StatementEntry>, Option<String>), ApiProblem> {
     let (mut found, mut seen_to) = (Vec::new(), None::<String>);
     for account in request.accounts_of(msisdn).await? {
         let mut query = vec![("limit", LINES)];
         query.extend(before.map(|before| ("to", before)));
-        let page: Statement = request.api().get(&["accounts", &account.account_id, "statement"], &query).await?;
+        let page = request.api().call(endpoints::statement(&account.account_id).query(&query)).await?;
         // If an account has more entries, the merged list is complete only down to its oldest fetched entry.
         let oldest = page.entries.first().filter(|_| page.next_cursor.is_some()).map(|entry| entry.at.clone());
         seen_to = seen_to.max(oldest);

@@ -3,12 +3,11 @@
 use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
-use serde_json::json;
+use mpss_api_types::{ChangeAccountRequest, endpoints};
 
 use crate::layout::{FormError, Layout, status_of};
 use crate::request::{PageRequest, PageResult};
 use crate::session::Identity;
-use crate::view::IgnoredBody;
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/password.html")]
@@ -48,8 +47,9 @@ pub(super) async fn change(mut request: PageRequest) -> PageResult {
         let any = accounts.iter().find(|account| account.status != "closed");
         let account = any.map_or("", |account| &account.account_id);
         let key = request.idempotency_key(&msisdn.to_string())?;
-        let body = json!({ "payment_password": old, "new_payment_password": new });
-        request.api().patch::<IgnoredBody>(&["accounts", account], &key, &body).await?;
+        let (payment_password, new_payment_password) = (old.into(), Some(new.into()));
+        let body = ChangeAccountRequest { payment_password, new_payment_password, ..Default::default() };
+        request.api().call(endpoints::change_account(account, &body).with_key(key)).await?;
         // The change revoked all sessions, so this browser signs in again.
         request.api().sign_in(&msisdn.to_string(), new).await
     };

@@ -2,11 +2,10 @@
 
 use askama::Template;
 use mpss_api::ApiProblem;
-use serde_json::json;
+use mpss_api_types::{PaymentCodeResponse, endpoints};
 
 use crate::layout::Layout;
 use crate::request::{PageRequest, PageResult};
-use crate::view::PaymentCode;
 
 /// Default maximum amount, in yuan.
 const DEFAULT_AMOUNT: &str = "100.00";
@@ -17,7 +16,7 @@ struct PayCode {
     p: Layout,
     has_wallet: bool,
     amount: String,
-    code: Option<PaymentCode>,
+    code: Option<PaymentCodeResponse>,
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
@@ -25,7 +24,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     render(&request, None, None).await
 }
 
-async fn render(request: &PageRequest, code: Option<PaymentCode>, problem: Option<&ApiProblem>) -> PageResult {
+async fn render(request: &PageRequest, code: Option<PaymentCodeResponse>, problem: Option<&ApiProblem>) -> PageResult {
     let has_wallet = code.is_some() || request.or_error_page(request.wallet().await)?.is_some();
     let (p, status) = request.layout_with_error(request.t("付款码", "Payment code"), "/pay-code", problem);
     let amount = request.form.non_empty("amount").unwrap_or(DEFAULT_AMOUNT).to_owned();
@@ -37,10 +36,9 @@ pub(super) async fn issue(request: PageRequest) -> PageResult {
     let msisdn = request.require_subscriber()?;
     let wallet = request.or_error_page(request.wallet().await)?.map(|account| account.account_id).unwrap_or_default();
     let done = async {
-        let body =
-            json!({ "payment_password": request.form.get("payment_password"), "amount": request.form.get("amount") });
-        let key = request.idempotency_key(&msisdn.to_string())?;
-        request.api().post::<PaymentCode>(&["accounts", &wallet, "payment-codes"], &key, Some(&body)).await
+        let call =
+            endpoints::issue_payment_code(&wallet, request.form.get("amount"), request.form.get("payment_password"));
+        request.api().call(call.with_key(request.idempotency_key(&msisdn.to_string())?)).await
     };
     match done.await {
         Ok(code) => render(&request, Some(code), None).await,

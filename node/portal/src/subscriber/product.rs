@@ -4,22 +4,22 @@ use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_api::ApiProblem;
+use mpss_api_types::{AccountResponse, BillResponse, CatalogueProduct, endpoints, fen};
 
 use crate::layout::{FormError, Layout, status_of};
 use crate::request::PageRequest;
-use crate::view::{Account, Bill, CatalogueItem, fen};
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/product.html")]
 struct ProductPage {
     p: Layout,
-    product: CatalogueItem,
+    product: CatalogueProduct,
     number: String,
     /// True if the buyer is not signed in.
     guest: bool,
     accounts: Vec<AccountOption>,
     /// The bill that was looked up and is due.
-    bill: Option<Bill>,
+    bill: Option<BillResponse>,
     /// Input to restore after an error.
     input: CheckoutInput,
 }
@@ -106,7 +106,7 @@ pub(super) async fn render(
         }
     };
     let Some(product) = found.products.into_iter().find(|product| product.product_id == request.id()) else {
-        return match found.hidden.iter().find(|hidden| hidden.product_id == request.id()) {
+        return match found.hidden.iter().flatten().find(|hidden| hidden.product.product_id == request.id()) {
             Some(hidden) => {
                 let text = request.t("该商品暂不支持在您当前所在地区购买。", hidden.reason.as_str());
                 request.message(StatusCode::NOT_FOUND, text, &hidden.because)
@@ -119,7 +119,7 @@ pub(super) async fn render(
         let accounts = request.accounts_of(msisdn).await.unwrap_or_default();
         let open = accounts.into_iter().filter(|account| account.status != "closed");
         let stopped = |status: String| (status != "active").then_some(status);
-        open.map(|Account { kind, balance, status, .. }| (kind, balance, stopped(status))).collect::<Vec<_>>()
+        open.map(|AccountResponse { kind, balance, status, .. }| (kind, balance, stopped(status))).collect::<Vec<_>>()
     } else {
         ["virtual", "communication", "bank"].map(|kind| (kind.to_owned(), None, None)).into()
     };
@@ -159,12 +159,12 @@ pub(super) async fn render(
 }
 
 /// Fetches the bill `number` from the merchant. Fails unless it is due and at most `price_max` yuan.
-async fn due(request: &PageRequest, number: &str, price_max: &str) -> Result<Bill, FormError> {
-    let found = request.api().get::<Bill>(&["products", request.id(), "bill"], &[("number", number)]).await;
+async fn due(request: &PageRequest, number: &str, price_max: &str) -> Result<BillResponse, FormError> {
+    let found = request.api().call(endpoints::bill(request.id(), number)).await;
     let bill =
         found.map_err(|problem| FormError { field: "bill".to_owned(), ..FormError::of(&problem, request.lang) })?;
     let (text, code) = match bill.status.as_str() {
-        "due" if fen(&bill.amount) <= fen(price_max) => return Ok(bill),
+        "due" if bill.amount.as_deref().and_then(fen) <= fen(price_max) => return Ok(bill),
         "due" => (
             request.t(
                 "账单金额超过单笔缴费上限，请通过其他方式缴费。",

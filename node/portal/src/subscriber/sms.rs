@@ -2,23 +2,23 @@
 
 use askama::Template;
 use axum::http::StatusCode;
+use mpss_api_types::{SmsDelivery, endpoints};
 
 use crate::layout::Layout;
 use crate::request::{PageRequest, PageResult};
-use crate::view::{SmsList, SmsStatus};
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/sms.html")]
 struct SmsPage {
     p: Layout,
-    texts: Vec<SmsStatus>,
+    texts: Vec<SmsDelivery>,
     /// True if the SMSC sends delivery receipts. Without them the list is empty.
     has_receipts: bool,
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let number = request.require_subscriber()?.to_string();
-    let found = request.api().get::<SmsList>(&["texts"], &[("msisdn", &number), ("limit", "50")]).await;
+    let found = request.api().call(endpoints::sms_list(&number).query(&[("limit", "50")])).await;
     let mut texts = request.or_error_page(found)?.texts;
     texts.reverse();
     let has_receipts = request.portal.context.settings.has_text_receipts();

@@ -2,11 +2,11 @@
 
 use askama::Template;
 use mpss_api::ApiProblem;
+use mpss_api_types::{AccountResponse, StatementEntry, StatementResponse, endpoints};
 use mpss_http::percent::encoded;
 
 use crate::layout::Layout;
 use crate::request::{PageRequest, PageResult};
-use crate::view::{Account, Entry, Statement};
 
 /// Entries per page.
 const LINES: &str = "20";
@@ -17,7 +17,7 @@ const DAY_MS: u64 = 86_400_000;
 #[template(path = "portal/subscriber/statement.html")]
 struct StatementPage {
     p: Layout,
-    account: Account,
+    account: AccountResponse,
     lines: Vec<Line>,
     from: String,
     until: String,
@@ -41,34 +41,34 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         return Ok(request.not_found());
     };
     let (from, until) = (request.query.get("from").to_owned(), request.query.get("until").to_owned());
-    let (statement, problem) = match lines(&request, &account.account_id).await {
-        Ok(statement) => (statement, None),
-        Err(problem) => (Statement { entries: Vec::new(), next_cursor: None }, Some(problem)),
+    let (entries, next_cursor, problem) = match lines(&request, &account.account_id).await {
+        Ok(statement) => (statement.entries, statement.next_cursor, None),
+        Err(problem) => (Vec::new(), None, Some(problem)),
     };
     let path = format!("/accounts/{}", account.account_id);
     let (p, status) = request.layout_with_error(request.t("交易明细", "Transactions"), &path, problem.as_ref());
-    let earlier = statement.next_cursor.as_ref().map(|cursor| {
+    let earlier = next_cursor.as_ref().map(|cursor| {
         let days = [("from", &from), ("until", &until)].map(|(name, day)| format!("{name}={}", encoded(day)));
         format!("{path}?{}&{}&cursor={}", days[0], days[1], encoded(cursor))
     });
-    let lines = with_titles(&request, statement.entries).await;
+    let lines = with_titles(&request, entries).await;
     Ok(request.render(status, &StatementPage { p, account, lines, from, until, earlier }))
 }
 
 /// Adds display names to the entries and orders them newest first.
-async fn with_titles(request: &PageRequest, entries: Vec<Entry>) -> Vec<Line> {
-    let orders = request.orders_by_id(entries.iter().filter_map(Entry::order).collect()).await;
+async fn with_titles(request: &PageRequest, entries: Vec<StatementEntry>) -> Vec<Line> {
+    let orders = request.orders_by_id(entries.iter().filter_map(StatementEntry::order).collect()).await;
     let named = entries.into_iter().rev().map(|entry| {
         let product = entry.order().and_then(|id| orders.get(id)).map(|order| &order.product);
         let kind = || crate::labels::label(request.lang, &entry.kind).to_owned();
-        let title = product.map_or_else(kind, |product| product.title.clone());
-        let with = product.map(|product| product.sp_name.clone()).or_else(|| entry.counterparty.clone());
+        let title = product.map_or_else(kind, |product| product.title.to_string());
+        let with = product.map(|product| product.sp_name.to_string()).or_else(|| entry.counterparty.clone());
         Line { title, with: with.filter(|with| !with.is_empty()), entry }
     });
     named.collect()
 }
 
-async fn lines(request: &PageRequest, account: &str) -> Result<Statement, ApiProblem> {
+async fn lines(request: &PageRequest, account: &str) -> Result<StatementResponse, ApiProblem> {
     let day = |name: &'static str| {
         let text = request.query.non_empty(name)?;
         Some(mpss_http::validation::field::time(name, &format!("{text}T00:00:00+08:00")))
@@ -80,5 +80,5 @@ async fn lines(request: &PageRequest, account: &str) -> Result<Statement, ApiPro
     query.extend(from.as_deref().map(|from| ("from", from)));
     query.extend(until.as_deref().map(|until| ("to", until)));
     query.extend(request.query.non_empty("cursor").map(|cursor| ("cursor", cursor)));
-    request.api().get(&["accounts", account, "statement"], &query).await
+    request.api().call(endpoints::statement(account).query(&query)).await
 }

@@ -3,12 +3,11 @@
 use askama::Template;
 use axum::http::StatusCode;
 use mpss_api::ApiProblem;
-use serde_json::json;
+use mpss_api_types::{TopUpRequest, endpoints};
 
 use super::result::ResultPage;
 use crate::layout::{Layout, ResultBanner};
 use crate::request::{PageRequest, PageResult};
-use crate::view::TopUp;
 
 /// Default amount, in yuan.
 const DEFAULT_AMOUNT: &str = "100.00";
@@ -40,14 +39,18 @@ pub(super) async fn make(request: PageRequest) -> PageResult {
     let wallet = request.or_error_page(request.wallet().await)?.map(|account| account.account_id).unwrap_or_default();
     let form = &request.form;
     let body = if form.get("method") == "recharge_card" {
-        json!({ "method": "recharge_card", "card_pin": form.get("card_pin") })
+        TopUpRequest {
+            method: "recharge_card".into(),
+            card_pin: Some(form.get("card_pin").into()),
+            ..Default::default()
+        }
     } else {
-        let (amount, password) = (form.get("amount"), form.get("payment_password"));
-        json!({ "method": "bank_card", "amount": amount, "payment_password": password })
+        let (amount, payment_password) = (Some(form.get("amount").into()), Some(form.get("payment_password").into()));
+        TopUpRequest { method: "bank_card".into(), amount, card_pin: None, payment_password }
     };
     let done = async {
         let key = request.idempotency_key(&msisdn.to_string())?;
-        request.api().post::<TopUp>(&["accounts", &wallet, "top-ups"], &key, Some(&body)).await
+        request.api().call(endpoints::top_up_by_card(&wallet, &body).with_key(key)).await
     };
     match done.await {
         Ok(top_up) => Ok(request.redirect(&format!("/top-ups/{}", top_up.top_up_id))),
@@ -57,7 +60,7 @@ pub(super) async fn make(request: PageRequest) -> PageResult {
 
 pub(super) async fn result(request: PageRequest) -> PageResult {
     let number = request.require_subscriber()?.to_string();
-    let found = request.api().get::<TopUp>(&["top-ups", request.id()], &[]).await;
+    let found = request.api().call(endpoints::top_up(request.id())).await;
     let top_up = match found {
         Ok(top_up) if top_up.msisdn == number => top_up,
         Err(problem) if problem.status != 404 && problem.status != 400 => return Ok(request.error_page(&problem)),

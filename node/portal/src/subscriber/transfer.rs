@@ -4,14 +4,13 @@ use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_api::ApiProblem;
+use mpss_api_types::endpoints;
 use mpss_core::amount::parse_amount;
 use mpss_http::validation::field;
-use serde_json::json;
 
 use super::result::ResultPage;
 use crate::layout::{FormError, Layout, ResultBanner};
 use crate::request::{PageRequest, PageResult};
-use crate::view::{NumberLookup, Transfer};
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/transfer.html")]
@@ -72,7 +71,7 @@ async fn payee(request: &PageRequest, number: &str, amount: &str) -> Result<Paye
             "invalid_amount",
         ));
     }
-    let found = request.api().get::<NumberLookup>(&["number-plan", &msisdn.to_string()], &[]).await;
+    let found = request.api().call(endpoints::number_lookup(&msisdn.to_string())).await;
     let lookup = found.map_err(|problem| of("payee_msisdn", problem))?;
     Ok(Payee { msisdn: msisdn.to_string(), province: request.province_name(&lookup.home_province) })
 }
@@ -81,11 +80,8 @@ pub(super) async fn make(request: PageRequest) -> PageResult {
     let payer = request.require_subscriber()?.to_string();
     let (number, amount) = (request.form.number("payee_msisdn"), request.form.get("amount").to_owned());
     let done = async {
-        let body = json!({
-            "payer_msisdn": payer, "payee_msisdn": number, "amount": amount,
-            "payment_password": request.form.get("payment_password"),
-        });
-        request.api().post::<Transfer>(&["transfers"], &request.idempotency_key(&payer)?, Some(&body)).await
+        let call = endpoints::make_transfer(&payer, &number, &amount, request.form.get("payment_password"));
+        request.api().call(call.with_key(request.idempotency_key(&payer)?)).await
     };
     match done.await {
         Ok(transfer) => Ok(request.redirect(&format!("/transfers/{}", transfer.transfer_id))),
@@ -95,7 +91,7 @@ pub(super) async fn make(request: PageRequest) -> PageResult {
 
 pub(super) async fn result(request: PageRequest) -> PageResult {
     let payer = request.require_subscriber()?.to_string();
-    let found = request.api().get::<Transfer>(&["transfers", request.id()], &[]).await;
+    let found = request.api().call(endpoints::transfer(request.id())).await;
     let transfer = match found {
         Ok(transfer) if transfer.payer_msisdn == payer => transfer,
         Err(problem) if problem.status != 404 && problem.status != 400 => return Ok(request.error_page(&problem)),

@@ -22,6 +22,7 @@ use axum::response::Response;
 use bytes::Bytes;
 use csv::StringRecord;
 use futures::StreamExt as _;
+use mpss_api_types::ProductRequest;
 use mpss_core::caller::{Caller, CallerRequest};
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_domain::base::ids::IssuedId;
@@ -37,7 +38,7 @@ use utoipa::ToSchema;
 
 mod columns;
 
-use super::UploadAsk;
+use super::validate_terms;
 use crate::access::{Route, route};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
@@ -230,15 +231,15 @@ fn understood(number: u64, header: &Header, row: Result<StringRecord, Problem>, 
                 || Problem::field(EdgeCode::WrongType, "delivery_deadline_ms", "a whole number of milliseconds");
             ms.parse::<u32>().map_err(|_| wrong())
         });
-        let ask = UploadAsk::of_line(
-            sp.map_or_else(|| required(Column::SpId), Ok)?,
-            required(Column::Title)?,
-            required(Column::Application)?,
-            required(Column::Scope)?,
-            required(Column::Price)?,
-            deadline.transpose()?,
-        );
-        let terms = ask.understand()?;
+        let ask = ProductRequest {
+            sp_id: sp.map_or_else(|| required(Column::SpId), Ok)?.into(),
+            title: required(Column::Title)?.into(),
+            application: required(Column::Application)?.into(),
+            scope: required(Column::Scope)?.into(),
+            price: required(Column::Price)?.into(),
+            delivery_deadline_ms: deadline.transpose()?,
+        };
+        let terms = validate_terms(&ask)?;
         Ok(UploadProduct { target: UploadTarget::Referenced(reference), terms })
     };
     let ask = ask();

@@ -2,11 +2,11 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use mpss_api_types::{SpDocument, Text};
 use mpss_core::request_error::RequestError;
 use mpss_domain::sps::admission::{Document, DocumentKind};
 use mpss_domain::{BusinessDay, SpApplicationId, SpId, Verb, command};
 use mpss_http::validation::field::{self, Shown};
-use mpss_http::validation::json::Str;
 use mpss_http::validation::text;
 use mpss_http::{EdgeCode, Problem, response};
 use serde::{Deserialize, Serialize};
@@ -30,73 +30,41 @@ const DAYS_MAX: usize = 3_650;
 /// Documents in one answer at most.
 const LISTED_MAX: usize = 1_000;
 
-/// A document of an SP. Its file is kept elsewhere.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = SpDocument)]
-pub(crate) struct DocumentWire<'a> {
-    /// `business_licence`, `telecom_licence`, `tax_registration`, `account_permit`, `representative_identity`,
-    /// `trade_permit` or `agreement`.
-    #[serde(borrow)]
-    #[schema(value_type = String, example = "business_licence")]
-    kind: Str<'a>,
-    /// The number on it.
-    #[serde(borrow)]
-    #[schema(value_type = String, max_length = 64, example = "91440000123456789X")]
-    number: Str<'a>,
-    /// The name of its file.
-    #[serde(borrow)]
-    #[schema(value_type = String, max_length = 100, example = "licence-2026.pdf")]
-    file: Str<'a>,
-    /// SHA-256 of its file, in hex.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, pattern = "^[0-9a-f]{64}$")]
-    sha256: Option<Str<'a>>,
-    /// Expiry date: the last valid day, in China.
-    #[serde(borrow)]
-    #[schema(value_type = String, format = Date, example = "2027-12-31")]
-    valid_until: Str<'a>,
+pub(super) fn sp_document(document: &Document) -> SpDocument {
+    SpDocument {
+        kind: Text::new(&document.kind.name()),
+        number: Text::new(&document.number),
+        file: Text::new(&document.file),
+        sha256: document.sha256.map(|digest| Text::new(&hex::encode(digest))),
+        valid_until: Text::new(&document.valid_until),
+    }
 }
 
-impl DocumentWire<'_> {
-    pub(super) fn of(document: &Document) -> DocumentWire<'static> {
-        DocumentWire {
-            kind: Str::shown(&document.kind.name()),
-            number: Str::shown(&document.number),
-            file: Str::shown(&document.file),
-            sha256: document.sha256.map(|digest| Str::shown(&hex::encode(digest))),
-            valid_until: Str::shown(&document.valid_until),
-        }
-    }
-
-    pub(super) fn understand(&self) -> Result<Document, Problem> {
-        let kinds = DocumentKind::ALL.map(|kind| (kind.name(), kind));
-        let sha256 = self.sha256.as_ref().map(|text| -> Result<[u8; 32], Problem> {
-            let mut digest = [0; 32];
-            let what = || Problem::field(EdgeCode::InvalidValue, "documents.sha256", "64 hex digits");
-            hex::decode_to_slice(text.as_str(), &mut digest).map_err(|_| what())?;
-            Ok(digest)
-        });
-        let day = self.valid_until.as_str().parse::<BusinessDay>();
-        Ok(Document {
-            kind: field::choice("documents.kind", self.kind.as_str(), &kinds)?,
-            number: text::code("documents.number", self.number.as_str())?,
-            file: text::text("documents.file", self.file.as_str(), text::TITLE_CHARS_MAX)?,
-            sha256: sha256.transpose()?,
-            valid_until: day
-                .map_err(|error| Problem::field(EdgeCode::InvalidTime, "documents.valid_until", error.0))?,
-        })
-    }
+pub(super) fn validate_document(document: &SpDocument) -> Result<Document, Problem> {
+    let kinds = DocumentKind::ALL.map(|kind| (kind.name(), kind));
+    let sha256 = document.sha256.as_ref().map(|text| -> Result<[u8; 32], Problem> {
+        let mut digest = [0; 32];
+        let what = || Problem::field(EdgeCode::InvalidValue, "documents.sha256", "64 hex digits");
+        hex::decode_to_slice(text.as_str(), &mut digest).map_err(|_| what())?;
+        Ok(digest)
+    });
+    let day = document.valid_until.as_str().parse::<BusinessDay>();
+    Ok(Document {
+        kind: field::choice("documents.kind", document.kind.as_str(), &kinds)?,
+        number: text::code("documents.number", document.number.as_str())?,
+        file: text::text("documents.file", document.file.as_str(), text::TITLE_CHARS_MAX)?,
+        sha256: sha256.transpose()?,
+        valid_until: day.map_err(|error| Problem::field(EdgeCode::InvalidTime, "documents.valid_until", error.0))?,
+    })
 }
 
 /// A new document of an SP.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = RenewSpDocument)]
-pub(crate) struct RenewAsk<'a> {
+pub(crate) struct RenewAsk {
     /// The document.
-    #[serde(borrow)]
-    document: DocumentWire<'a>,
+    document: SpDocument,
 }
 
 /// An application with another document.
@@ -119,13 +87,13 @@ pub(crate) struct RenewedBody {
 #[utoipa::path(
     post, path = "/v1/sp-applications/{id}/documents", tag = "catalogue", operation_id = "renew_sp_document",
     params(("id" = String, Path, description = "The application", example = "L20260101120000000-44-00001")),
-    request_body = RenewAsk<'_>,
+    request_body = RenewAsk,
     responses((status = 200, description = "In its place", body = RenewedBody)),
 )]
 pub(crate) async fn renew(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, application): (_, SpApplicationId) = (call.key()?, call.id()?);
-    let ask: RenewAsk<'_> = call.json()?;
-    let document = Box::new(ask.document.understand()?);
+    let ask: RenewAsk = call.json()?;
+    let document = Box::new(validate_document(&ask.document)?);
     let kind = document.kind.name();
     let verb = Verb::RenewDocument(command::RenewDocument { application, document });
     let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
@@ -146,7 +114,7 @@ pub(crate) struct DueBody {
     #[schema(value_type = String, example = "L20260101120000000-44-00001")]
     application_id: Shown<SpApplicationId>,
     /// The document.
-    document: DocumentWire<'static>,
+    document: SpDocument,
     /// Its last day is over.
     over: bool,
 }
@@ -181,7 +149,7 @@ pub(crate) async fn due(State(api): State<ApiState>, call: ApiRequest) -> Answer
             sp_id: Shown(due.sp),
             name: due.application.name.clone(),
             application_id: Shown(due.application.id),
-            document: DocumentWire::of(due.document),
+            document: sp_document(due.document),
             over: due.document.valid_until < today,
         });
         DueList { documents: documents.collect(), log_index: state.index() }

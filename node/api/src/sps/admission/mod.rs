@@ -3,12 +3,13 @@
 //! the clear in the request's body, and nowhere after it.
 
 use axum::extract::State;
+use mpss_api_types::{ApplicationListResponse, ApplicationResponse, SpDocument};
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::base::sealed::SealedBankAccount;
 use mpss_domain::sps::admission::ask::AskAdmission;
 use mpss_domain::sps::admission::{AdmissionStatus, Contact, SettlementAccount, SpApplication};
-use mpss_domain::{LogTime, Outcome, ProvinceId, Refusal, SpApplicationId, SpId, Verb};
+use mpss_domain::{Outcome, ProvinceId, Refusal, SpApplicationId, SpId, Verb};
 use mpss_http::validation::field::{self, Shown};
 use mpss_http::validation::json::{Secret, Str};
 use mpss_http::validation::text;
@@ -16,7 +17,7 @@ use mpss_http::{Problem, response};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use self::documents::DocumentWire;
+use self::documents::{sp_document, validate_document};
 use crate::access::{Route, route};
 use crate::accounts::unexpected;
 use crate::api_request::{Answer, ApiRequest};
@@ -61,9 +62,8 @@ pub(crate) struct AdmissionAsk<'a> {
     #[schema(value_type = String, max_length = 64, example = "020-87654321")]
     contact_phone: Str<'a>,
     /// Its documents: one of a kind, a business licence among them.
-    #[serde(borrow)]
     #[schema(max_items = 20)]
-    documents: Vec<DocumentWire<'a>>,
+    documents: Vec<SpDocument>,
     /// The bank it is paid at.
     #[serde(borrow)]
     #[schema(value_type = String, max_length = 64, example = "中国工商银行广州分行")]
@@ -74,85 +74,32 @@ pub(crate) struct AdmissionAsk<'a> {
     settlement_account: Secret<'a>,
 }
 
-/// An SP that is to be admitted, or was.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = SpApplication)]
-pub(crate) struct ApplicationBody {
-    /// Its id; names the province it was asked for.
-    #[schema(value_type = String, example = "L20260101120000000-44-00001")]
-    application_id: Shown<SpApplicationId>,
-    /// `in_review`, `rejected` or `admitted`.
-    #[schema(example = "in_review")]
-    status: &'static str,
-    /// The SP, once it is admitted.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "S20260101120000000-44-00001")]
-    sp_id: Option<Shown<SpId>>,
-    /// Risk grade, once it is admitted: `a`, `b` or `c`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>, example = "b")]
-    risk_grade: Option<&'static str>,
-    /// The reviewer's reason for rejecting it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    rejected_because: Option<String>,
-    /// The reviewer.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    reviewed_by: Option<String>,
-    /// The SP's name.
-    name: String,
-    /// URL that delivery notices are posted to.
-    notice_url: String,
-    /// Name of the contact person.
-    contact_name: String,
-    /// The telephone number of whom to speak to.
-    contact_phone: String,
-    /// Its documents.
-    documents: Vec<DocumentWire<'static>>,
-    /// The bank it is paid at.
-    settlement_bank: String,
-    /// The last four digits of the account it is paid into.
-    #[schema(example = "1234")]
-    settlement_account_last_four: String,
-    /// The person who entered it.
-    entered_by: String,
-    /// Time of the application.
-    #[schema(value_type = String, format = DateTime)]
-    at: Shown<LogTime>,
-    /// The province it was asked for.
-    #[schema(value_type = String, example = "44")]
-    province: Shown<ProvinceId>,
-    /// Position in the province's log that this shows.
-    log_index: u64,
-}
-
-impl ApplicationBody {
-    fn new(row: &SpApplication, log_index: u64) -> Self {
-        let (sp_id, risk_grade, rejected_because, reviewed_by) = match &row.status {
-            AdmissionStatus::InReview => (None, None, None, None),
-            AdmissionStatus::Rejected { reason, by, .. } => (None, None, Some(reason.clone()), Some(by.clone())),
-            AdmissionStatus::Admitted { sp, grade, by, .. } => {
-                (Some(Shown(*sp)), Some(grade.name()), None, Some(by.clone()))
-            }
-        };
-        Self {
-            application_id: Shown(row.id),
-            status: row.status.name(),
-            sp_id,
-            risk_grade,
-            rejected_because,
-            reviewed_by,
-            name: row.name.clone(),
-            notice_url: row.notice_url.clone(),
-            contact_name: row.contact.name.clone(),
-            contact_phone: row.contact.phone.clone(),
-            documents: row.documents.iter().map(DocumentWire::of).collect(),
-            settlement_bank: row.account.bank.clone(),
-            settlement_account_last_four: row.account.last_four.clone(),
-            entered_by: row.by.clone(),
-            at: Shown(row.at),
-            province: Shown(row.id.province().unwrap_or(ProvinceId::NATIONAL)),
-            log_index,
+fn application_response(row: &SpApplication, log_index: u64) -> ApplicationResponse {
+    let (sp_id, risk_grade, rejected_because, reviewed_by) = match &row.status {
+        AdmissionStatus::InReview => (None, None, None, None),
+        AdmissionStatus::Rejected { reason, by, .. } => (None, None, Some(reason.clone()), Some(by.clone())),
+        AdmissionStatus::Admitted { sp, grade, by, .. } => {
+            (Some(sp.to_string()), Some(grade.name()), None, Some(by.clone()))
         }
+    };
+    ApplicationResponse {
+        application_id: row.id.to_string(),
+        status: row.status.name().to_owned(),
+        sp_id,
+        risk_grade: risk_grade.map(str::to_owned),
+        rejected_because,
+        reviewed_by,
+        name: row.name.clone(),
+        notice_url: row.notice_url.clone(),
+        contact_name: row.contact.name.clone(),
+        contact_phone: row.contact.phone.clone(),
+        documents: row.documents.iter().map(sp_document).collect(),
+        settlement_bank: row.account.bank.clone(),
+        settlement_account_last_four: row.account.last_four.clone(),
+        entered_by: row.by.clone(),
+        at: row.at.to_string(),
+        province: row.id.province().unwrap_or(ProvinceId::NATIONAL).to_string(),
+        log_index,
     }
 }
 
@@ -191,7 +138,7 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
         name: text::text("contact_name", ask.contact_name.as_str(), text::NAME_CHARS_MAX)?,
         phone: text::code("contact_phone", ask.contact_phone.as_str())?,
     };
-    let documents = ask.documents.iter().map(DocumentWire::understand).collect::<Result<Vec<_>, _>>()?;
+    let documents = ask.documents.iter().map(validate_document).collect::<Result<Vec<_>, _>>()?;
     let bank = text::text("settlement_bank", ask.settlement_bank.as_str(), text::NAME_CHARS_MAX)?;
     let account = field::bank_account("settlement_account", ask.settlement_account.reveal())?;
     let safe = api.pin_safe()?;
@@ -213,29 +160,15 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
 #[utoipa::path(
     get, path = "/v1/sp-applications/{id}", tag = "catalogue", operation_id = "show_sp_application",
     params(("id" = String, Path, description = "The application", example = "L20260101120000000-44-00001")),
-    responses((status = 200, description = "The application", body = ApplicationBody)),
+    responses((status = 200, description = "The application", body = ApplicationResponse)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
     let id: SpApplicationId = call.id()?;
     let look =
-        |state: &mpss_domain::State| state.sp_application(id).map(|row| ApplicationBody::new(row, state.index()));
+        |state: &mpss_domain::State| state.sp_application(id).map(|row| application_response(row, state.index()));
     let found = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
     Ok(response::found(&found.ok_or_else(|| Problem::refused(Refusal::SpApplicationNotFound).of_path())?))
-}
-
-/// A page of applications.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = SpApplicationPage)]
-pub(crate) struct ApplicationPage {
-    /// Oldest first.
-    applications: Vec<ApplicationBody>,
-    /// Cursor of the next page; absent on the last one.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>)]
-    next_cursor: Option<Shown<SpApplicationId>>,
-    /// Position in the province's log that this shows.
-    log_index: u64,
 }
 
 /// List SP applications.
@@ -248,7 +181,7 @@ pub(crate) struct ApplicationPage {
         ("cursor" = Option<String>, Query, description = "`next_cursor` of the page before", example = "L20260101120000000-44-00001"),
         ("limit" = Option<u32>, Query, description = "Applications on the page, 1 to 500; 100 when not given"),
     ),
-    responses((status = 200, description = "A page", body = ApplicationPage)),
+    responses((status = 200, description = "A page", body = ApplicationListResponse)),
 )]
 pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let query = call.query(&["status", "cursor", "limit"])?;
@@ -261,8 +194,8 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answe
         after.is_none_or(|after| row.id > after) && status.is_none_or(|status| row.status.name() == status)
     });
     let log_index = view.index();
-    let applications: Vec<_> = found.by_ref().take(limit).map(|row| ApplicationBody::new(row, log_index)).collect();
+    let applications: Vec<_> = found.by_ref().take(limit).map(|row| application_response(row, log_index)).collect();
     let more = found.next().is_some();
-    let next_cursor = applications.last().filter(|_| more).map(|body| body.application_id);
-    Ok(response::found(&ApplicationPage { applications, next_cursor, log_index }))
+    let next_cursor = applications.last().filter(|_| more).map(|body| body.application_id.clone());
+    Ok(response::found(&ApplicationListResponse { applications, next_cursor, log_index }))
 }

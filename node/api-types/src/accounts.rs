@@ -1,0 +1,480 @@
+//! Subscribers, accounts, statements, top-ups, transfers and bank card bindings.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::amount::{fen, yuan};
+use crate::orders::RailCallInfo;
+use crate::strings::{Secret, Str};
+
+/// A request to transfer money to another subscriber.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = MakeTransfer)]
+pub struct TransferRequest<'a> {
+    /// The payer's number.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "18912345678")]
+    pub payer_msisdn: Str<'a>,
+    /// The payee's number, in any province.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "18987654321")]
+    pub payee_msisdn: Str<'a>,
+    /// Amount in yuan.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "20.00")]
+    pub amount: Str<'a>,
+    /// The payer's payment password.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
+    pub payment_password: Secret<'a>,
+}
+
+/// A request to top up an account.
+#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = TopUpAccount, example = json!({ "method": "cash", "amount": "100.00" }))]
+pub struct TopUpRequest<'a> {
+    /// Payment method: `cash`, `recharge_card`, or `bank_card` for the subscriber's own bank account.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "cash")]
+    pub method: Str<'a>,
+    /// Amount in yuan. Required for `cash` and `bank_card`; a recharge card has a fixed value.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "100.00")]
+    pub amount: Option<Str<'a>>,
+    /// The recharge card's PIN, 8 to 32 digits; required for a recharge card.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = Password, pattern = "^[0-9]{8,32}$")]
+    pub card_pin: Option<Secret<'a>>,
+    /// The payment password; required for a bank card.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = Password, pattern = "^[0-9]{6}$")]
+    pub payment_password: Option<Secret<'a>>,
+}
+
+/// A request to open an account.
+#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = OpenAccount)]
+pub struct OpenAccountRequest<'a> {
+    /// The subscriber's number: 11 digits; prefixes `+86`, `86`, `tel:` are normalised away.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "18912345678")]
+    pub msisdn: Str<'a>,
+    /// Kind of account: `virtual`, `communication` or `bank`.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "virtual")]
+    pub kind: Str<'a>,
+    /// Six digits: the new payment password, or the present one when the subscriber has one.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
+    pub payment_password: Secret<'a>,
+    /// Daily spending limit, in yuan; defaults to the maximum allowed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "500.00")]
+    pub daily_limit: Option<Str<'a>>,
+    /// Limit for one payment, in yuan; defaults to the maximum allowed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "200.00")]
+    pub per_payment_limit: Option<Str<'a>>,
+    /// Initial real-name tier: `anonymous` or `basic` (default). Ignored for an existing subscriber.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "basic")]
+    pub tier: Option<Str<'a>>,
+    /// Language of SMS: `zh` (default) or `en`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "zh")]
+    pub language: Option<Str<'a>>,
+}
+
+impl<'a> OpenAccountRequest<'a> {
+    /// Creates a request with the default limits, tier and language.
+    #[must_use]
+    pub fn new(msisdn: &'a str, kind: &'a str, password: &'a str) -> Self {
+        Self { msisdn: msisdn.into(), kind: kind.into(), payment_password: password.into(), ..Self::default() }
+    }
+}
+
+/// A request to change limits or the payment password.
+#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = ChangeAccount, example = json!({ "payment_password": "482913", "daily_limit": "500.00" }))]
+pub struct ChangeAccountRequest<'a> {
+    /// The present payment password.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
+    pub payment_password: Secret<'a>,
+    /// New payment password. It applies to all accounts of the subscriber.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = Password, pattern = "^[0-9]{6}$")]
+    pub new_payment_password: Option<Secret<'a>>,
+    /// Daily spending limit, in yuan.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "500.00")]
+    pub daily_limit: Option<Str<'a>>,
+    /// Limit for one payment, in yuan.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "200.00")]
+    pub per_payment_limit: Option<Str<'a>>,
+}
+
+/// A request to freeze an account.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = FreezeAccount)]
+pub struct FreezeAccountRequest<'a> {
+    /// The payment password.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
+    pub payment_password: Secret<'a>,
+    /// Time at which the account is unfrozen automatically; never when not given.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub until: Option<Str<'a>>,
+}
+
+/// A request to unfreeze an account.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = UnfreezeAccount)]
+pub struct UnfreezeAccountRequest<'a> {
+    /// The payment password.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
+    pub payment_password: Secret<'a>,
+}
+
+/// A request to close an account.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = CloseAccount)]
+pub struct CloseAccountRequest<'a> {
+    /// The payment password.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
+    pub payment_password: Secret<'a>,
+    /// Pays a remaining balance out in cash; the caller must be a cash agent. Without it an account with a balance is not closed.
+    #[serde(default)]
+    pub pay_out: bool,
+}
+
+/// A card-binding request (绑卡申请).
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = AskBinding)]
+pub struct BindCardRequest<'a> {
+    /// The subscriber's number.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "18912345678")]
+    pub msisdn: Str<'a>,
+    /// The bank's institution code: 8 to 11 digits.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "01020000")]
+    pub bank: Str<'a>,
+    /// Card number: 13 to 19 digits, including the check digit.
+    #[serde(borrow)]
+    #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{13,19}$", example = "4111111111111111")]
+    pub card_number: Secret<'a>,
+}
+
+/// An account.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(as = Account)]
+pub struct AccountResponse {
+    /// Unique id, which contains the home province.
+    #[schema(example = "A20260101120000000-44-00001")]
+    pub account_id: String,
+    /// The owner's number.
+    #[schema(example = "18912345678")]
+    pub msisdn: String,
+    /// `virtual`, `communication` or `bank`.
+    #[schema(example = "virtual")]
+    pub kind: String,
+    /// `pending`, `active`, `frozen` or `closed`.
+    #[schema(example = "active")]
+    pub status: String,
+    /// Time at which the account is unfrozen automatically, if set.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime)]
+    pub frozen_until: Option<String>,
+    /// The subscriber's home province.
+    #[schema(example = "44")]
+    pub home_province: String,
+    /// Available balance in yuan. Present only for a virtual account whose money this platform holds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "100.00")]
+    pub balance: Option<String>,
+    /// Amount on hold for payments that are not captured yet, in yuan. Present together with `balance`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "0.00")]
+    pub held: Option<String>,
+    /// Daily spending limit, in yuan.
+    #[schema(example = "5000.00")]
+    pub daily_limit: String,
+    /// Limit for one payment, in yuan.
+    #[schema(example = "1000.00")]
+    pub per_payment_limit: String,
+    /// Part of the daily limit used today (China time), in yuan.
+    #[schema(example = "0.00")]
+    pub used_today: String,
+    /// Orders and transfers that use the account and are not final.
+    pub open_orders: u32,
+    /// When the account was opened.
+    #[schema(format = DateTime)]
+    pub opened_at: String,
+    /// Amount paid out in cash when it was closed, in yuan.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "12.30")]
+    pub paid_out: Option<String>,
+    /// Position in the home province's log at which this was read.
+    pub log_index: u64,
+}
+
+impl AccountResponse {
+    /// Returns the amount on hold for payments in flight, unless it is zero.
+    #[must_use]
+    pub fn held(&self) -> Option<&str> {
+        self.held.as_deref().filter(|held| *held != "0.00")
+    }
+
+    /// Returns the remaining daily limit, in yuan.
+    #[must_use]
+    pub fn left_today(&self) -> String {
+        yuan((fen(&self.daily_limit).unwrap_or(0) - fen(&self.used_today).unwrap_or(0)).max(0))
+    }
+}
+
+/// A subscriber.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = Subscriber)]
+pub struct SubscriberResponse {
+    /// Phone number.
+    #[schema(example = "18912345678")]
+    pub msisdn: String,
+    /// Operator that serves the number now.
+    #[schema(example = "china-telecom")]
+    pub operator: String,
+    /// The home province.
+    #[schema(example = "44")]
+    pub home_province: String,
+    /// Customer code, unique nationwide.
+    #[schema(example = "4400000000013")]
+    pub customer_code: String,
+    /// Real-name tier: `anonymous`, `basic` or `full`.
+    #[schema(example = "basic")]
+    pub tier: String,
+    /// Language of SMS: `zh` or `en`.
+    #[schema(example = "zh")]
+    pub language: String,
+    /// The newest account of each kind.
+    pub accounts: Vec<AccountResponse>,
+    /// Position in the home province's log at which this was read.
+    pub log_index: u64,
+}
+
+/// A page of a statement.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = Statement)]
+pub struct StatementResponse {
+    /// Id of the account.
+    #[schema(example = "A20260101120000000-44-00001")]
+    pub account_id: String,
+    /// The newest entries of the period that are not on a page before, the newest last.
+    pub entries: Vec<StatementEntry>,
+    /// Cursor of the page with older entries; absent if there are none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "82031")]
+    pub next_cursor: Option<String>,
+    /// Position in the home province's log at which this was read.
+    pub log_index: u64,
+}
+
+/// One line of a statement.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = StatementEntry)]
+pub struct StatementEntry {
+    /// Time of the entry.
+    #[schema(format = DateTime)]
+    pub at: String,
+    /// `purchase`, `reversal`, `refund`, `top_up`, `pay_out`, `transfer`, `transfer_returned`, `returned`,
+    /// `award` or `correction`.
+    #[schema(example = "purchase")]
+    pub kind: String,
+    /// Change of the balance, in yuan; negative for a debit.
+    #[schema(example = "-12.30")]
+    pub amount: String,
+    /// The balance after it, in yuan.
+    #[schema(example = "87.70")]
+    pub balance: String,
+    /// The order, top-up or transfer it belongs to.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "O20260101120000000-44-00001")]
+    pub reference: Option<String>,
+    /// The refund, when it is one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "R20260101120000000-44-00001")]
+    pub refund_id: Option<String>,
+    /// Phone number of the counterparty, if it is a subscriber.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "18987654321")]
+    pub counterparty: Option<String>,
+    /// The SP, when there is one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "S20260101120000000-44-00001")]
+    pub sp_id: Option<String>,
+    /// The other province, when there is one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "51")]
+    pub province: Option<String>,
+    /// The log entry that moved the money.
+    pub log_index: u64,
+}
+
+impl StatementEntry {
+    /// Returns the id of the entry's order, if it has one.
+    #[must_use]
+    pub fn order(&self) -> Option<&str> {
+        self.reference.as_deref().filter(|reference| reference.starts_with('O'))
+    }
+}
+
+/// A transfer.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = Transfer)]
+pub struct TransferResponse {
+    /// Id of the transfer, which contains the payer's home province.
+    #[schema(example = "T20260101120000000-44-00001")]
+    pub transfer_id: String,
+    /// `crediting`, `completed` or `returned`.
+    #[schema(example = "completed")]
+    pub status: String,
+    /// The payer's number.
+    #[schema(example = "18912345678")]
+    pub payer_msisdn: String,
+    /// Id of the payer's account.
+    #[schema(example = "A20260101120000000-44-00001")]
+    pub payer_account_id: String,
+    /// The payee's number.
+    #[schema(example = "18987654321")]
+    pub payee_msisdn: String,
+    /// The payee's home province.
+    #[schema(example = "51")]
+    pub payee_home: String,
+    /// Amount in yuan.
+    #[schema(example = "20.00")]
+    pub amount: String,
+    /// Error code, if the money was returned to the payer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "payee_not_found")]
+    pub returned_because: Option<String>,
+    /// When the payer was debited.
+    #[schema(format = DateTime)]
+    pub at: String,
+    /// When it reached a final status; absent before.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime)]
+    pub final_at: Option<String>,
+    /// Position in the payer's home province's log at which this was read.
+    pub log_index: u64,
+}
+
+/// A top-up by recharge card or bank card.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(as = CardTopUp)]
+pub struct CardTopUpResponse {
+    /// Unique id, which contains the home province.
+    #[schema(example = "U20260101120000000-44-00001")]
+    pub top_up_id: String,
+    /// `recharge_card` or `bank_card`.
+    #[schema(example = "recharge_card")]
+    pub method: String,
+    /// `checking` or `using` (recharge card), `pending` or `capturing` (bank card); finally `credited` or `refused`.
+    #[schema(example = "checking")]
+    pub status: String,
+    /// The account to credit.
+    #[schema(example = "A20260101120000000-44-00001")]
+    pub account_id: String,
+    /// Id of the bank account that is debited; of a bank card only.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "A20260101120000000-44-00002")]
+    pub bank_account_id: Option<String>,
+    /// Number of the account's owner.
+    #[schema(example = "18912345678")]
+    pub msisdn: String,
+    /// Amount in yuan; the card's value once that is known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "50.00")]
+    pub amount: Option<String>,
+    /// The balance after it, in yuan, once it is credited.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "150.00")]
+    pub balance: Option<String>,
+    /// Error code, if the top-up was refused.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "recharge_card_used")]
+    pub refused_because: Option<String>,
+    /// Time of the request.
+    #[schema(format = DateTime)]
+    pub at: String,
+    /// When it reached a final status; absent before.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime)]
+    pub final_at: Option<String>,
+    /// Calls to the recharge platform or the bank; in responses to GET.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub calls: Vec<RailCallInfo>,
+    /// Position in the home province's log at which this was read.
+    pub log_index: u64,
+}
+
+/// Status of a request to bind a bank card.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = BindingWish)]
+pub struct BindingRequestResponse {
+    /// Unique id, which contains the home province.
+    #[schema(example = "Q20260101120000000-44-00001")]
+    pub wish_id: String,
+    /// `waiting`, `told`, `bound`, `refused` or `lapsed`.
+    #[schema(example = "told")]
+    pub status: String,
+    /// The subscriber's number.
+    #[schema(example = "18912345678")]
+    pub msisdn: String,
+    /// The bank's institution code.
+    #[schema(example = "01020000")]
+    pub bank: String,
+    /// The card's last four digits.
+    #[schema(example = "1234")]
+    pub card_last_four: String,
+    /// Id of the binding, once the bank has bound the card. The subscriber confirms it with the code sent by SMS.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "B20260101120000000-44-00001")]
+    pub binding_id: Option<String>,
+    /// The bank's reason: `card_unknown`, `not_the_holder`, `card_unusable`, `not_offered` or `not_said`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "not_the_holder")]
+    pub refused_because: Option<String>,
+    /// Time at which the request expires if the bank has not responded.
+    #[schema(format = DateTime)]
+    pub until: String,
+    /// Position in the home province's log at which this was read.
+    pub log_index: u64,
+}
+
+/// Home province and operator of a number.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = Belonging)]
+pub struct NumberLookupResponse {
+    /// Phone number.
+    #[schema(example = "18912345678")]
+    pub msisdn: String,
+    /// Home province of the number.
+    #[schema(example = "44")]
+    pub home_province: String,
+    /// Operator that serves the number now.
+    #[schema(example = "china-telecom")]
+    pub operator: String,
+    /// The plan's epoch.
+    pub epoch: u64,
+}

@@ -1,0 +1,204 @@
+//! Typed requests, one function for each endpoint that a Rust client uses. Amounts are in yuan.
+
+use crate::*;
+
+/// Opens an account.
+pub fn open_account(body: &OpenAccountRequest<'_>) -> Request<AccountResponse> {
+    Request::at("POST", &["accounts"]).json(body)
+}
+
+/// Reads an account.
+pub fn account(id: &str) -> Request<AccountResponse> {
+    Request::at("GET", &["accounts", id])
+}
+
+/// Changes the limits or the payment password.
+pub fn change_account(id: &str, body: &ChangeAccountRequest<'_>) -> Request<AccountResponse> {
+    Request::at("PATCH", &["accounts", id]).json(body)
+}
+
+/// Freezes an account, optionally `until` a time.
+pub fn freeze_account(id: &str, password: &str, until: Option<String>) -> Request<AccountResponse> {
+    let body = FreezeAccountRequest { payment_password: password.into(), until: until.map(Str::from) };
+    Request::at("POST", &["accounts", id, "freeze"]).json(body)
+}
+
+/// Unfreezes an account.
+pub fn unfreeze_account(id: &str, password: &str) -> Request<AccountResponse> {
+    let body = UnfreezeAccountRequest { payment_password: password.into() };
+    Request::at("POST", &["accounts", id, "unfreeze"]).json(body)
+}
+
+/// Closes an account that has no balance.
+pub fn close_account(id: &str, password: &str) -> Request<AccountResponse> {
+    let body = CloseAccountRequest { payment_password: password.into(), pay_out: false };
+    Request::at("POST", &["accounts", id, "close"]).json(body)
+}
+
+/// Reads a page of an account's statement.
+pub fn statement(account: &str) -> Request<StatementResponse> {
+    Request::at("GET", &["accounts", account, "statement"])
+}
+
+/// Reads a subscriber and their accounts.
+pub fn subscriber(msisdn: &str) -> Request<SubscriberResponse> {
+    Request::at("GET", &["subscribers", msisdn])
+}
+
+/// Looks up the home province of a number.
+pub fn number_lookup(msisdn: &str) -> Request<NumberLookupResponse> {
+    Request::at("GET", &["number-plan", msisdn])
+}
+
+/// Tops up an account by recharge card or bank card.
+pub fn top_up_by_card(account: &str, body: &TopUpRequest<'_>) -> Request<CardTopUpResponse> {
+    Request::at("POST", &["accounts", account, "top-ups"]).json(body)
+}
+
+/// Tops up an account with `amount` in cash. The caller must be a cash agent.
+pub fn top_up_in_cash(account: &str, amount: &str) -> Request {
+    let body = TopUpRequest { method: "cash".into(), amount: Some(amount.into()), ..TopUpRequest::default() };
+    top_up_by_card(account, &body).cast()
+}
+
+/// Reads a top-up by card.
+pub fn top_up(id: &str) -> Request<CardTopUpResponse> {
+    Request::at("GET", &["top-ups", id])
+}
+
+/// Transfers `amount` to another subscriber.
+pub fn make_transfer(payer: &str, payee: &str, amount: &str, password: &str) -> Request<TransferResponse> {
+    let [payer_msisdn, payee_msisdn, amount] = [payer, payee, amount].map(Str::from);
+    let body = TransferRequest { payer_msisdn, payee_msisdn, amount, payment_password: password.into() };
+    Request::at("POST", &["transfers"]).json(body)
+}
+
+/// Reads a transfer.
+pub fn transfer(id: &str) -> Request<TransferResponse> {
+    Request::at("GET", &["transfers", id])
+}
+
+/// Requests the binding of a bank card.
+pub fn bind_card(msisdn: &str, bank: &str, card_number: &str) -> Request<BindingRequestResponse> {
+    let body = BindCardRequest { msisdn: msisdn.into(), bank: bank.into(), card_number: card_number.into() };
+    Request::at("POST", &["bindings"]).json(body)
+}
+
+/// Reads a binding request.
+pub fn binding_request(id: &str) -> Request<BindingRequestResponse> {
+    Request::at("GET", &["bindings", id])
+}
+
+/// Issues a one-time payment code for at most `amount`.
+pub fn issue_payment_code(account: &str, amount: &str, password: &str) -> Request<PaymentCodeResponse> {
+    let body = PaymentCodeRequest { payment_password: password.into(), amount: amount.into() };
+    Request::at("POST", &["accounts", account, "payment-codes"]).json(body)
+}
+
+/// Places an order.
+pub fn place_order(body: &PlaceOrderRequest<'_>) -> Request<OrderResponse> {
+    Request::at("POST", &["orders"]).json(body)
+}
+
+/// Reads an order.
+pub fn order(id: &str) -> Request<OrderResponse> {
+    Request::at("GET", &["orders", id])
+}
+
+/// Confirms or declines a purchase with the code sent by SMS.
+pub fn confirm_order(msisdn: &str, code: &str, decision: &str) -> Request<ConfirmationResponse> {
+    let body = ConfirmOrderRequest { msisdn: msisdn.into(), code: code.into(), decision: decision.into() };
+    Request::at("POST", &["confirmations"]).json(body)
+}
+
+/// Reverses an order. The response may be a pending approval request.
+pub fn reverse_order(id: &str, reason: &str) -> Request {
+    Request::at("POST", &["orders", id, "reversal"]).json(ReverseOrderRequest { reason: reason.into() })
+}
+
+/// Refunds `amount` of an order. The response may be a pending approval request.
+pub fn refund_order(id: &str, amount: &str, reason: &str) -> Request {
+    let body = RefundOrderRequest { amount: amount.into(), reason: reason.into() };
+    Request::at("POST", &["orders", id, "refunds"]).json(body)
+}
+
+/// Confirms that the buyer has received a shipment.
+pub fn confirm_receipt(order: &str, buyer: &str) -> Request<OrderResponse> {
+    Request::at("POST", &["orders", order, "receipt"]).json(ReceiptRequest { msisdn: buyer.into() })
+}
+
+/// Reveals the prepaid cards of an order, after which it cannot be reversed.
+pub fn reveal_cards(order: &str, buyer: &str) -> Request<CardsResponse> {
+    Request::at("POST", &["orders", order, "cards"]).json(RevealCardsRequest { msisdn: buyer.into() })
+}
+
+/// Reads the tickets of an order.
+pub fn tickets(order: &str, buyer: &str) -> Request<TicketsResponse> {
+    Request::at("GET", &["orders", order, "tickets"]).query(&[("msisdn", buyer)])
+}
+
+/// Looks up a bill.
+pub fn bill(product: &str, number: &str) -> Request<BillResponse> {
+    Request::at("GET", &["products", product, "bill"]).query(&[("number", number)])
+}
+
+/// Lists the products available to a subscriber.
+pub fn catalogue(msisdn: &str) -> Request<CatalogueResponse> {
+    Request::at("GET", &["catalogue"]).query(&[("msisdn", msisdn)])
+}
+
+/// Submits a product for review.
+pub fn upload_product(body: &ProductRequest<'_>) -> Request<ProductResponse> {
+    Request::at("POST", &["products"]).json(body)
+}
+
+/// Changes the terms of a product.
+pub fn change_product(id: &str, body: &ProductRequest<'_>) -> Request<ProductResponse> {
+    Request::at("PUT", &["products", id]).json(body)
+}
+
+/// Reads a product.
+pub fn product(id: &str) -> Request<ProductResponse> {
+    Request::at("GET", &["products", id])
+}
+
+/// Approves a product that is in review.
+pub fn approve_product(id: &str) -> Request {
+    let body = ReviewProductRequest { decision: "approve".into(), reason: None };
+    Request::at("POST", &["products", id, "review"]).json(body)
+}
+
+/// Puts an approved product on sale.
+pub fn publish_product(id: &str) -> Request {
+    Request::at("POST", &["products", id, "publish"])
+}
+
+/// Takes a product off sale.
+pub fn withdraw_product(id: &str) -> Request {
+    Request::at("POST", &["products", id, "withdraw"])
+}
+
+/// Admits an SP without an application.
+pub fn admit_sp(name: &str, webhook_url: &str) -> Request {
+    Request::at("POST", &["sps"]).json(AdmitSpRequest { name: name.into(), notice_url: webhook_url.into() })
+}
+
+/// Suspends an SP.
+pub fn suspend_sp(id: &str) -> Request {
+    Request::at("POST", &["sps", id, "suspend"])
+}
+
+/// Lists the signing keys of an SP.
+pub fn sp_keys(sp: &str) -> Request<SpKeysResponse> {
+    Request::at("GET", &["sps", sp, "keys"])
+}
+
+/// Lists the applications of SPs that have `status`.
+pub fn sp_applications(status: &str) -> Request<ApplicationListResponse> {
+    Request::at("GET", &["sp-applications"]).query(&[("status", status)])
+}
+
+/// Lists the delivery status of the SMS to a number.
+pub fn sms_list(msisdn: &str) -> Request<SmsListResponse> {
+    Request::at("GET", &["texts"]).query(&[("msisdn", msisdn)])
+}

@@ -1,0 +1,188 @@
+//! Products and the catalogue.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::strings::Str;
+
+/// A product to submit for review.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = UploadProduct)]
+pub struct ProductRequest<'a> {
+    /// Id of the SP that sells it.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "S20260101120000000-44-00001")]
+    pub sp_id: Str<'a>,
+    /// Title shown to subscribers.
+    #[serde(borrow)]
+    #[schema(value_type = String, max_length = 100, example = "双色球")]
+    pub title: Str<'a>,
+    /// `bill_payment`, `lottery`, `card_sale`, `shopping`, `pay_per_use` or `ticketing`.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "lottery")]
+    pub application: Str<'a>,
+    /// Sales scope: `local`, `roaming` or `national`.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "local")]
+    pub scope: Str<'a>,
+    /// Price of one, in yuan.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "12.30")]
+    pub price: Str<'a>,
+    /// Time the SP has to deliver, in ms. The default depends on the application.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 1, maximum = 86_400_000, example = 60_000)]
+    pub delivery_deadline_ms: Option<u32>,
+}
+
+impl<'a> ProductRequest<'a> {
+    /// Creates a request with the application's default delivery timeout.
+    pub fn new(
+        sp_id: &'a str,
+        title: &'a str,
+        application: &'a str,
+        scope: &'a str,
+        price: impl Into<Str<'a>>,
+    ) -> Self {
+        let [sp_id, title, application, scope] = [sp_id, title, application, scope].map(Str::from);
+        Self { sp_id, title, application, scope, price: price.into(), delivery_deadline_ms: None }
+    }
+}
+
+/// A review decision.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = ReviewProduct)]
+pub struct ReviewProductRequest<'a> {
+    /// `approve` or `reject`.
+    #[serde(borrow)]
+    #[schema(value_type = String, example = "approve")]
+    pub decision: Str<'a>,
+    /// Reason; required when rejecting.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, max_length = 200)]
+    pub reason: Option<Str<'a>>,
+}
+
+/// Products available to a subscriber.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = Catalogue)]
+pub struct CatalogueResponse {
+    /// The subscriber's number.
+    #[schema(example = "18912345678")]
+    pub msisdn: String,
+    /// The subscriber's home province.
+    #[schema(example = "51")]
+    pub home_province: String,
+    /// The province the subscriber is in now.
+    #[schema(example = "44")]
+    pub location: String,
+    /// Available products: this province's, then national ones.
+    pub products: Vec<CatalogueProduct>,
+    /// False if national products are missing, because none are cached and the national platform did not respond.
+    pub complete: bool,
+    /// Sequence number of the newest change imported from the national platform.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub national_upto: Option<u64>,
+    /// With `explain=true`: this province's other products, and why they are hidden.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub hidden: Option<Vec<HiddenProduct>>,
+    /// Position in the province's log at which this was read.
+    pub log_index: u64,
+}
+
+/// A product that is hidden from the subscriber.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = HiddenProduct)]
+pub struct HiddenProduct {
+    /// The product.
+    #[serde(flatten)]
+    pub product: CatalogueProduct,
+    /// Error code of the reason.
+    #[schema(example = "roaming_is_for_visitors")]
+    pub because: String,
+    /// Description of the reason.
+    pub reason: String,
+}
+
+/// A product on sale.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(as = CatalogueProduct)]
+pub struct CatalogueProduct {
+    /// The product.
+    #[schema(example = "G20260101120000000-44-00001")]
+    pub product_id: String,
+    /// The province it belongs to; `00` for a national one.
+    #[schema(example = "44")]
+    pub province: String,
+    /// The SP that sells it.
+    #[schema(example = "S20260101120000000-44-00001")]
+    pub sp_id: String,
+    /// The SP's name.
+    pub sp_name: String,
+    /// Title shown to subscribers.
+    pub title: String,
+    /// Application type, such as `lottery` or `card_sale`.
+    #[schema(example = "lottery")]
+    pub application: String,
+    /// Sales scope: `local`, `roaming` or `national`.
+    #[schema(example = "local")]
+    pub scope: String,
+    /// Price of one, in yuan.
+    #[schema(example = "12.30")]
+    pub price: String,
+    /// Time the SP has to deliver, in ms.
+    pub delivery_deadline_ms: u32,
+    /// The version of its terms, counting from 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version: Option<u32>,
+    /// True while a product that is delivered from stock has none left; absent otherwise, and of national products.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub sold_out: bool,
+}
+
+/// A product.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[schema(as = Product)]
+pub struct ProductResponse {
+    /// Id of the product, which contains its province.
+    #[schema(example = "G20260101120000000-44-00001")]
+    pub product_id: String,
+    /// The province it belongs to; `00` for a national one.
+    #[schema(example = "44")]
+    pub province: String,
+    /// The SP that sells it.
+    #[schema(example = "S20260101120000000-44-00001")]
+    pub sp_id: String,
+    /// Title shown to subscribers.
+    pub title: String,
+    /// Application type, such as `lottery` or `card_sale`.
+    #[schema(example = "lottery")]
+    pub application: String,
+    /// Sales scope: `local`, `roaming` or `national`.
+    #[schema(example = "local")]
+    pub scope: String,
+    /// Price of one, in yuan.
+    #[schema(example = "12.30")]
+    pub price: String,
+    /// Time the SP has to deliver, in ms.
+    pub delivery_deadline_ms: u32,
+    /// `in_review`, `rejected`, `approved`, `published` or `withdrawn`. A deleted product is not found.
+    #[schema(example = "in_review")]
+    pub status: String,
+    /// The reviewer's reason for rejecting it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rejected_because: Option<String>,
+    /// The version of the terms, counting from 1; in responses to GET.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub version: Option<usize>,
+    /// The uploader.
+    pub uploaded_by: String,
+    /// Time of the upload; in responses to GET.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime)]
+    pub uploaded_at: Option<String>,
+    /// Position in the province's log at which this was read.
+    pub log_index: u64,
+}

@@ -1,0 +1,81 @@
+//! Delivery status of SMS.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// Delivery status of SMS.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = Texts)]
+pub struct SmsListResponse {
+    /// Number of SMS by delivery status, in this province.
+    pub totals: SmsTotals,
+    /// The newest SMS to the requested number, oldest first, without their content.
+    pub texts: Vec<SmsDelivery>,
+    /// Position in the province's log at which this was read.
+    pub log_index: u64,
+}
+
+/// Number of SMS by delivery status, including pruned ones.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = TextTotals)]
+pub struct SmsTotals {
+    /// Queued and not yet submitted to an SMSC.
+    pub waiting: u64,
+    /// Partly submitted, or submitted without a response.
+    pub sending: u64,
+    /// Accepted by the SMSC. Final if the SMSC sends no receipts.
+    pub sent: u64,
+    /// Delivered to the handset.
+    pub delivered: u64,
+    /// Not delivered.
+    pub failed: u64,
+    /// Obsolete before submission, and not sent.
+    pub superseded: u64,
+    /// Outcome unknown.
+    pub unknown: u64,
+    /// Delivery receipts that match no SMS.
+    pub unmatched_receipts: u64,
+}
+
+/// Delivery status of one SMS.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = Text)]
+pub struct SmsDelivery {
+    /// Province and outbox sequence number.
+    #[schema(example = "44-1234")]
+    pub text_id: String,
+    /// Recipient's number.
+    #[schema(example = "18912345678")]
+    pub msisdn: String,
+    /// `waiting`, `sending`, `sent`, `delivered`, `failed`, `superseded` or `unknown`.
+    #[schema(example = "delivered")]
+    pub status: String,
+    /// Time at which the SMS was queued.
+    #[schema(format = DateTime)]
+    pub at: String,
+    /// When it reached a final status; absent before.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime)]
+    pub final_at: Option<String>,
+    /// Reason for the failure, as reported by the SMSC.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "UNDELIV 069")]
+    pub reason: Option<String>,
+    /// Number of submissions to the SMSC.
+    pub tries: u32,
+    /// Parts of the SMS at the SMSC.
+    pub messages: Vec<SmsPart>,
+}
+
+/// One message at the SMSC: an SMS, or a part of a long one.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = TextMessage)]
+pub struct SmsPart {
+    /// The SMSC's message id, once it is known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "0f3a9c")]
+    pub message_id: Option<String>,
+    /// `waiting`, `asked`, `taken`, `delivered`, `failed` or `unknown`.
+    #[schema(example = "delivered")]
+    pub status: String,
+}

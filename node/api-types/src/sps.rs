@@ -1,0 +1,154 @@
+//! SPs (service providers), their applications and their signing keys.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::strings::{Str, Text};
+
+/// A request to admit an SP.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = AdmitSp)]
+pub struct AdmitSpRequest<'a> {
+    /// Name of the SP.
+    #[serde(borrow)]
+    #[schema(value_type = String, max_length = 64, example = "Pearl River Lottery")]
+    pub name: Str<'a>,
+    /// URL of the SP's delivery webhook.
+    #[serde(borrow)]
+    #[schema(value_type = String, format = "uri", example = "http://sp.example/notices")]
+    pub notice_url: Str<'a>,
+}
+
+/// The keys of an SP.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = SpKeys)]
+pub struct SpKeysResponse {
+    /// Keys in order of their ids; revoked ones until they are pruned.
+    pub keys: Vec<SpKeyInfo>,
+    /// Position in the province's log at which this was read.
+    pub log_index: u64,
+}
+
+/// A signing key, without secret material.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = SpKey)]
+pub struct SpKeyInfo {
+    /// Id of the key.
+    #[schema(example = "2026-a")]
+    pub key_id: String,
+    /// The `keyid` of signatures by this key: SP and key.
+    #[schema(example = "S20260101120000000-44-00001/2026-a")]
+    pub signature_key_id: String,
+    /// Signature algorithm.
+    #[schema(example = "ed25519")]
+    pub algorithm: String,
+    /// Public key in hex; absent for a shared secret.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub public_key: Option<String>,
+    /// `waiting` (not yet valid), `good` (valid), `over` (expired) or `ended` (revoked).
+    #[schema(example = "good")]
+    pub status: String,
+    /// Start of validity.
+    #[schema(format = DateTime)]
+    pub good_from: String,
+    /// End of validity, exclusive.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime)]
+    pub good_until: Option<String>,
+    /// When the key was set.
+    #[schema(format = DateTime)]
+    pub set_at: String,
+    /// When it was revoked before its expiry.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime)]
+    pub ended_at: Option<String>,
+}
+
+/// A page of applications.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = SpApplicationPage)]
+pub struct ApplicationListResponse {
+    /// Applications, oldest first.
+    pub applications: Vec<ApplicationResponse>,
+    /// Cursor of the next page; absent on the last one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
+    /// Position in the province's log at which this was read.
+    pub log_index: u64,
+}
+
+/// An SP's application for admission.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = SpApplication)]
+pub struct ApplicationResponse {
+    /// Id of the application, which contains its province.
+    #[schema(example = "L20260101120000000-44-00001")]
+    pub application_id: String,
+    /// `in_review`, `rejected` or `admitted`.
+    #[schema(example = "in_review")]
+    pub status: String,
+    /// The SP, once it is admitted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "S20260101120000000-44-00001")]
+    pub sp_id: Option<String>,
+    /// Risk grade, once it is admitted: `a`, `b` or `c`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "b")]
+    pub risk_grade: Option<String>,
+    /// The reviewer's reason for rejecting it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rejected_because: Option<String>,
+    /// The reviewer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reviewed_by: Option<String>,
+    /// The SP's name.
+    pub name: String,
+    /// URL of the SP's delivery webhook.
+    pub notice_url: String,
+    /// Name of the contact person.
+    pub contact_name: String,
+    /// Phone number of the contact person.
+    pub contact_phone: String,
+    /// Supporting documents.
+    pub documents: Vec<SpDocument>,
+    /// Bank of the settlement account.
+    pub settlement_bank: String,
+    /// Last four digits of the settlement account.
+    #[schema(example = "1234")]
+    pub settlement_account_last_four: String,
+    /// Staff user who entered the application.
+    pub entered_by: String,
+    /// Time of the application.
+    #[schema(format = DateTime)]
+    pub at: String,
+    /// Province of the application.
+    #[schema(example = "44")]
+    pub province: String,
+    /// Position in the province's log at which this was read.
+    pub log_index: u64,
+}
+
+/// A document of an SP. Its file is kept elsewhere.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = SpDocument)]
+pub struct SpDocument {
+    /// `business_licence`, `telecom_licence`, `tax_registration`, `account_permit`, `representative_identity`,
+    /// `trade_permit` or `agreement`.
+    #[schema(value_type = String, example = "business_licence")]
+    pub kind: Text,
+    /// Document number.
+    #[schema(value_type = String, max_length = 64, example = "91440000123456789X")]
+    pub number: Text,
+    /// File name.
+    #[schema(value_type = String, max_length = 100, example = "licence-2026.pdf")]
+    pub file: Text,
+    /// SHA-256 of its file, in hex.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, pattern = "^[0-9a-f]{64}$")]
+    pub sha256: Option<Text>,
+    /// Expiry date: the last valid day, in China.
+    #[schema(value_type = String, format = Date, example = "2027-12-31")]
+    pub valid_until: Text,
+}
