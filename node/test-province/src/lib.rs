@@ -1,5 +1,4 @@
-//! For tests: a province of one replica on a real disk, with a home province, an SMS centre and SPs
-//! whose behaviour a test sets.
+//! Test fixture: a single-replica province on a real disk, with a fake home province and simulated SMSC and SPs.
 //!
 //! The province runs on virtual time from a fixed date and with a fixed seed, so tests need
 //! `#[tokio::test(start_paused = true)]`. A test that uses real sockets also calls
@@ -46,15 +45,15 @@ pub mod proposals;
 pub use mpss_simulators::sp::Mode as SpMode;
 pub use peers::{FakeHome, Manner, Sealing};
 
-/// Timeout of what a test waits for.
-const PATIENCE: Duration = Duration::from_secs(20);
+/// Timeout of every wait in a test.
+const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Of 44, 10 000 numbers from 189 0000 0000 on.
+/// Returns a number of province 44, which has the 10 000 numbers from 189 0000 0000.
 pub fn local(last: u64) -> Msisdn {
     Msisdn::new(18_900_000_000 + last).unwrap()
 }
 
-/// Of 51.
+/// Returns a number of province 51.
 pub fn visitor(last: u64) -> Msisdn {
     Msisdn::new(13_300_000_000 + last).unwrap()
 }
@@ -74,7 +73,7 @@ pub fn password(digits: &str) -> PaymentPassword {
 /// A password that no test number or id contains.
 pub const RIGHT: &str = "739164";
 
-/// Everything outside is in this process.
+/// Returns in-process connections to all external systems.
 fn outside(peers: &Arc<FakeHome>, smsc: &Arc<SmsSimulator>, sps: &Arc<SpSimulator>) -> Outside {
     Outside {
         certificates: None,
@@ -88,13 +87,13 @@ fn outside(peers: &Arc<FakeHome>, smsc: &Arc<SmsSimulator>, sps: &Arc<SpSimulato
     }
 }
 
-/// Counts the commands in the log, but for audit notes and those that a leader proposes by itself whenever it sees fit.
+/// Counts the commands in the log, except audit records and those that a leader proposes on its own.
 #[derive(Default)]
 struct CommandCount(AtomicU64);
 
 impl ApplyObserver for CommandCount {
     fn applied(&self, entry: &AppliedEntry<'_>) {
-        let asked = entry.batch.commands.iter().filter(|command| {
+        let requested = entry.batch.commands.iter().filter(|command| {
             !matches!(
                 command.verb,
                 Verb::Tick
@@ -104,13 +103,13 @@ impl ApplyObserver for CommandCount {
                     | Verb::CompareDigest(_)
             )
         });
-        self.0.fetch_add(asked.count() as u64, Relaxed);
+        self.0.fetch_add(requested.count() as u64, Relaxed);
     }
 
     fn installed(&self, _: &State) {}
 }
 
-/// A province of one replica.
+/// A single-replica province.
 pub struct Trial {
     pub context: Context,
     pub home: Home,
@@ -126,12 +125,12 @@ pub struct Trial {
 }
 
 impl Trial {
-    /// Starts province 44 as leader, with the newest state version, its cold policy and a number plan.
+    /// Starts province 44 as leader, with the newest state version, its eviction policy and a number plan.
     pub async fn start() -> Self {
         Self::start_with(|_| {}).await
     }
 
-    /// The same, with other settings.
+    /// Like [`Trial::start`], with settings modified by `change`.
     pub async fn start_with(change: impl FnOnce(&mut Settings)) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let spawner = Arc::new(TokioSpawner::new());
@@ -154,7 +153,7 @@ impl Trial {
         let fatal = Arc::new(|why: String| panic!("the replica must not go on: {why}"));
         let context = Box::pin(context(settings, seams, &outside, fatal)).await.unwrap();
         let mut status = context.replica.watch();
-        tokio::time::timeout(PATIENCE, status.wait_for(|status| status.role == Role::Leader)).await.unwrap().unwrap();
+        tokio::time::timeout(TIMEOUT, status.wait_for(|status| status.role == Role::Leader)).await.unwrap().unwrap();
         let home = Home::new(context.clone());
         let serving = Serving::new(context.clone(), home.clone());
         let next_key = Mutex::new(1);
@@ -166,20 +165,20 @@ impl Trial {
         trial
     }
 
-    /// How many commands have reached the log, refused ones too: while it stays, no request has moved anything.
+    /// Returns the number of commands in the log, including refused ones. If it is unchanged, no request had an effect.
     ///
-    /// The state's index and digest do not tell that. The leader's own ticks and settings change them at any time.
+    /// The state's index and digest cannot show that, because the leader's own commands change them at any time.
     pub fn commands(&self) -> u64 {
         self.commands.0.load(Relaxed)
     }
 
-    /// Lets time go by in the log, in ms.
+    /// Advances log time by `ms`.
     pub async fn later(&self, ms: u64) {
         self.clock.advance(ms);
         self.propose(Verb::Tick).await;
     }
 
-    /// Lets two hours go by, and waits until every order and answer has left memory.
+    /// Advances time by two hours and waits until all orders and stored responses are evicted.
     pub async fn cool_down(&self) {
         self.later(2 * 3_600_000).await;
         self.until("rows have left", |state| {
@@ -188,14 +187,14 @@ impl Trial {
         .await;
     }
 
-    /// The node's actors.
+    /// Starts the node's actors.
     pub async fn actors(&self) -> Tree {
         let outside = outside(&self.peers, &self.smsc, &self.sps);
         let fatal = Arc::new(|why: String| panic!("the actors must not end: {why}"));
         Tree::start(&self.context, &outside, fatal).await.unwrap()
     }
 
-    /// The node's actors, with a centre that tells what becomes of texts.
+    /// Starts the node's actors with an SMSC that sends delivery receipts.
     pub async fn actors_with(&self, open: OpenCentre) -> Tree {
         let mut outside = outside(&self.peers, &self.smsc, &self.sps);
         outside.centre = Some(open);
@@ -209,7 +208,7 @@ impl Trial {
         assert_eq!(self.propose(Verb::InstallNumberPlan(Box::new(plan))).await.outcome, Outcome::Done);
     }
 
-    /// Puts a changed policy in force.
+    /// Activates a modified account policy.
     pub async fn change_policy(&self, change: impl FnOnce(&mut Policy)) {
         let mut policy = self.context.replica.read(|state| state.policy().clone());
         policy.version += 1;
@@ -221,17 +220,17 @@ impl Trial {
         self.context.replica.propose(command.into()).await.unwrap()
     }
 
-    /// A request of somebody, never made before.
+    /// Returns an anonymous request with a new idempotency key.
     pub fn request(&self) -> CallerRequest {
         let mut next = self.next_key.lock();
         *next += 1;
         CallerRequest::new(Caller::ANYBODY, Request { key: *next, content: 7 })
     }
 
-    /// A stored-value account with money in it.
+    /// Opens a stored-value account with a balance of `money`.
     pub async fn open(&self, msisdn: Msisdn, money: Money) -> AccountId {
-        let ask = opening(msisdn, RIGHT);
-        let reply = self.home.open_account(self.request(), ask).await.unwrap();
+        let request = opening(msisdn, RIGHT);
+        let reply = self.home.open_account(self.request(), request).await.unwrap();
         let Outcome::Account(view) = reply.outcome else { panic!("{reply:?}") };
         let id = view.account.id;
         if money.is_positive() {
@@ -242,17 +241,17 @@ impl Trial {
         id
     }
 
-    /// A product on sale for one yuan, of an SP of its own.
+    /// Publishes a product for one yuan from a new SP.
     pub async fn product(&self, scope: Scope) -> ProductId {
         self.product_of("an SP", scope, 60_000).await
     }
 
-    /// A product of an application on sale for one yuan, of an SP of its own.
+    /// Publishes a product of `application` for one yuan from a new SP.
     pub async fn product_for(&self, application: Application, scope: Scope) -> ProductId {
         self.product_with("an SP", application, scope, 60_000).await
     }
 
-    /// A product on sale for one yuan; the SP is reached at `http://{name}`.
+    /// Publishes a product for one yuan from a new SP at `http://{sp}`.
     pub async fn product_of(&self, sp: &str, scope: Scope, delivery_deadline_ms: u32) -> ProductId {
         self.product_with(sp, Application::Lottery, scope, delivery_deadline_ms).await
     }
@@ -275,7 +274,7 @@ impl Trial {
         product
     }
 
-    /// An order of a visitor that waits for its payment, as if whoever asked for it had died.
+    /// Creates a visitor's order that awaits payment, as if the node had crashed after placing it.
     pub async fn paying_order(&self, product: ProductId) -> OrderId {
         let verb = Verb::PlaceOrder(command::Purchase {
             msisdn: visitor(1),
@@ -299,22 +298,22 @@ impl Trial {
         self.context.replica.read(|state| state.order(id).cloned()).unwrap()
     }
 
-    /// Waits until the state has what `look` finds.
-    pub async fn until<R>(&self, what: &str, look: impl Fn(&State) -> Option<R>) -> R {
+    /// Waits until `query` returns a value for the state.
+    pub async fn until<R>(&self, what: &str, query: impl Fn(&State) -> Option<R>) -> R {
         let mut changes = self.context.replica.watch();
         let wait = async {
             loop {
                 changes.borrow_and_update();
-                if let Some(found) = self.context.replica.read(&look) {
+                if let Some(found) = self.context.replica.read(&query) {
                     return found;
                 }
                 changes.changed().await.unwrap();
             }
         };
-        tokio::time::timeout(PATIENCE, wait).await.unwrap_or_else(|_| panic!("never came: {what}"))
+        tokio::time::timeout(TIMEOUT, wait).await.unwrap_or_else(|_| panic!("never came: {what}"))
     }
 
-    /// Stops the replica and ends every task.
+    /// Stops the replica and all tasks, and returns the data directory.
     pub async fn stop(self) -> tempfile::TempDir {
         self.context.replica.shutdown().await;
         self.spawner.abort_all();
@@ -322,8 +321,8 @@ impl Trial {
     }
 }
 
-/// Settings of the only replica of 44, quick to lead, with small batches.
-pub fn settings(folder: &Path, raft: SocketAddr) -> Settings {
+/// Returns settings for the only replica of province 44, with fast elections and small batches.
+pub fn settings(dir: &Path, raft: SocketAddr) -> Settings {
     let text = format!(
         r#"
         [node]
@@ -367,7 +366,7 @@ pub fn settings(folder: &Path, raft: SocketAddr) -> Settings {
         give_up_ms = 2000
         receipt_overdue_ms = 300
         "#,
-        folder.display(),
+        dir.display(),
         raft,
         "5a".repeat(32),
         "4d".repeat(32),
@@ -382,14 +381,14 @@ pub fn settings(folder: &Path, raft: SocketAddr) -> Settings {
     settings
 }
 
-/// Waits until something outside the state has happened.
-pub async fn eventually(what: &str, mut is: impl FnMut() -> bool) {
+/// Waits for a condition outside the replicated state.
+pub async fn eventually(what: &str, mut condition: impl FnMut() -> bool) {
     let wait = async {
-        while !is() {
+        while !condition() {
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
     };
-    tokio::time::timeout(PATIENCE, wait).await.unwrap_or_else(|_| panic!("never happened: {what}"));
+    tokio::time::timeout(TIMEOUT, wait).await.unwrap_or_else(|_| panic!("never happened: {what}"));
 }
 
 pub fn range(prefix: u32, province: u8) -> NumberRange {

@@ -1,4 +1,4 @@
-//! Another province, as far as its peers see it.
+//! A fake home province behind the inter-province API.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,71 +16,71 @@ use tokio::sync::watch;
 
 use super::eventually;
 
-/// Behaviour of the simulated province.
+/// Fault profile of the fake province.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Manner {
-    /// Does what it is asked and answers.
+    /// Executes requests and responds.
     #[default]
     Answers,
-    /// Does what it is asked; the answer is lost.
+    /// Executes requests, but the responses are lost.
     LosesAnswers,
-    /// Nobody is there.
+    /// Is unreachable.
     Unreachable,
-    /// Refuses payments and credits with this number.
+    /// Refuses payments and credits with this refusal number.
     Refuses(u16),
-    /// Does nothing and does not answer before it is told to behave otherwise.
+    /// Holds requests without executing them until the profile changes.
     HoldsBefore,
-    /// Does what it is asked and does not answer before it is told to behave otherwise.
+    /// Executes requests, but holds the responses until the profile changes.
     HoldsAfter,
 }
 
-/// What the other province says when it is asked for its key.
+/// The fake province's response to a request for its password encryption key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Sealing {
-    /// Gives its key of this version.
+    /// Returns the key with this version.
     Gives(u16),
     /// Responds with 404.
     NotFound,
-    /// Is not reached.
+    /// Is unreachable.
     Silent,
 }
 
-/// Its keys.
+/// Returns the province's password encryption keys, versions 7 and 8.
 fn seal_keys(give_out: u16) -> SealKeys {
     let keys = [7, 8].map(|version| (version.to_string(), format!("{version:02x}").repeat(32)));
     SealKeys::new(&SealSettings { keys: keys.into(), give_out })
 }
 
-/// A home province as far as its peers see it: it keeps what was decided under each id.
+/// A fake home province. It stores the outcome of each id, so retries are idempotent.
 pub struct FakeHome {
     manner: watch::Sender<Manner>,
     sealing: Mutex<Sealing>,
     books: Mutex<Books>,
 }
 
-/// State of the simulated province.
+/// Records of the fake province.
 #[derive(Debug, Default, Clone)]
 pub struct Books {
-    /// Payments: their fate, and why they were declined.
+    /// Status and refusal number of each payment.
     pub payments: BTreeMap<String, (PaymentFate, Option<u16>)>,
     pub refunds: BTreeMap<String, i64>,
     pub transfers: BTreeMap<String, i64>,
     pub awards: BTreeMap<String, i64>,
-    /// Every call, repetitions included: method and path.
+    /// Method and path of every request, including duplicates.
     pub calls: Vec<String>,
-    /// Number of movements of money.
+    /// Number of money movements.
     pub movements: u32,
-    /// Passwords that were sent, or codes.
+    /// Passwords and payment codes received.
     pub passwords: Vec<String>,
-    /// Payment messages as they came, and which version they were sealed to.
+    /// Payment messages as received, each with the key version of its encrypted password.
     pub raw: Vec<(bytes::Bytes, Option<u16>)>,
-    /// Requests for the seal key.
+    /// Number of requests for the password encryption key.
     pub asked_for_key: u32,
-    /// What was said of payments that are for bills, in order.
+    /// Bill details of the payments for bills, in order.
     pub bills: Vec<BillMessage>,
-    /// How often a subscriber was to be asked about each payment, and whether only to set money aside.
+    /// For each payment that needs confirmation: the number of requests, and whether it only reserves funds.
     pub asked: BTreeMap<String, (u32, bool)>,
-    /// What was taken of each payment that is held: all of it when not said.
+    /// Amount captured of each held payment, in fen; `None` means all of it.
     pub captured: BTreeMap<String, Option<i64>>,
 }
 
@@ -103,7 +103,7 @@ impl FakeHome {
         *self.sealing.lock() = sealing;
     }
 
-    /// What it says when it is asked for its key.
+    /// Responds to a request for the password encryption key.
     fn key(&self, province: ProvinceId) -> Result<PeerReply, PeerError> {
         self.books.lock().asked_for_key += 1;
         match *self.sealing.lock() {
@@ -124,24 +124,24 @@ impl FakeHome {
         self.books.lock().clone()
     }
 
-    /// Makes a payment known as if another request had brought it.
+    /// Records a payment as if an earlier request had made it.
     pub fn knows(&self, payment: &str, fate: PaymentFate, refusal: Option<u16>) {
         self.books.lock().payments.insert(payment.to_owned(), (fate, refusal));
     }
 
-    /// Waits until the books are as `is` describes.
-    pub async fn until(&self, what: &str, is: impl Fn(&Books) -> bool) {
-        eventually(what, || is(&self.books.lock())).await;
+    /// Waits until the records satisfy `condition`.
+    pub async fn until(&self, what: &str, condition: impl Fn(&Books) -> bool) {
+        eventually(what, || condition(&self.books.lock())).await;
     }
 
-    fn act(&self, manner: Manner, here: ProvinceId, call: &PeerCall) -> PeerResult {
+    fn execute(&self, manner: Manner, province: ProvinceId, call: &PeerCall) -> PeerResult {
         let mut books = self.books.lock();
         let parts: Vec<&str> = call.path.trim_start_matches("/peer/v1/").split('/').collect();
         match (call.method.as_str(), parts.as_slice()) {
             ("POST", ["payments"]) => {
                 let message: PaymentMessage = serde_json::from_slice(&call.body).unwrap();
                 let code = message.payment_code.clone();
-                let password = message.sealed_password.as_ref().map(|sealed| opened(sealed, here, &message));
+                let password = message.sealed_password.as_ref().map(|sealed| decrypt(sealed, province, &message));
                 books.passwords.push(code.or(password).unwrap_or_default());
                 let version = message.sealed_password.as_ref().map(|sealed| sealed.key_version);
                 books.raw.push((call.body.clone(), version));
@@ -149,7 +149,7 @@ impl FakeHome {
                 let Some(asked) = &message.confirmation else { return books.pay(&message, manner) };
                 let row = books.asked.entry(message.payment_id.clone()).or_insert((0, asked.reserve));
                 row.0 += 1;
-                // The subscriber says yes while home is asked for the third time.
+                // The subscriber confirms during the third request.
                 match (row.0, manner) {
                     (1 | 2, Manner::Answers) => PeerResult::fate(PaymentFate::Unknown, None),
                     _ => match books.pay(&message, manner) {
@@ -208,8 +208,8 @@ impl FakeHome {
     }
 }
 
-/// The password or code sealed for this payment.
-fn opened(sealed: &SealedPasswordMessage, home: ProvinceId, message: &PaymentMessage) -> String {
+/// Decrypts the password of a payment.
+fn decrypt(sealed: &SealedPasswordMessage, home: ProvinceId, message: &PaymentMessage) -> String {
     let binding = Binding {
         home,
         serving: message.serving.parse().unwrap(),
@@ -232,7 +232,7 @@ impl Books {
             self.movements += u32::from(decided.0 == PaymentFate::Captured);
             decided
         });
-        // `not_home` is not kept: the payment may still be made there.
+        // A `not_home` refusal is not stored, because the payment may still succeed later.
         if refusal != Some(mpss_domain::Refusal::NotHome.number()) {
             self.payments.insert(message.payment_id.clone(), (fate, refusal));
         }
@@ -253,11 +253,11 @@ impl PeerTransport for FakeHome {
         deadline: Duration,
     ) -> BoxFuture<'_, Result<PeerReply, PeerError>> {
         Box::pin(async move {
-            // What there is of national goods is nothing that these tests are about.
+            // These tests do not cover national products.
             if call.path.starts_with("/v1/national-goods") || call.path.starts_with("/v1/catalogue") {
                 return Err(PeerError::Unreachable(province));
             }
-            // Nor is the close of a day.
+            // Nor do they cover the day close.
             if call.header(mpss_core::accounting::close::ASKING_HEADER).is_some() {
                 return Err(PeerError::Unreachable(province));
             }
@@ -277,17 +277,17 @@ impl PeerTransport for FakeHome {
                     return Err(PeerError::Unknown(province));
                 }
                 Manner::HoldsAfter => {
-                    let result = self.act(manner, province, &call);
+                    let result = self.execute(manner, province, &call);
                     if tokio::time::timeout(deadline, released).await.is_err() {
                         return Err(PeerError::Unknown(province));
                     }
                     result
                 }
                 Manner::LosesAnswers => {
-                    self.act(manner, province, &call);
+                    self.execute(manner, province, &call);
                     return Err(PeerError::Unknown(province));
                 }
-                Manner::Answers | Manner::Refuses(_) => self.act(manner, province, &call),
+                Manner::Answers | Manner::Refuses(_) => self.execute(manner, province, &call),
             };
             let body = serde_json::to_vec(&PeerAnswer { result, log_index: 1 }).unwrap().into();
             Ok(PeerReply { status: 200, headers: Vec::new(), body })

@@ -10,12 +10,11 @@ use super::progress::real_time;
 use super::seeds::Seeds;
 use crate::edge::{EdgePlan, EdgeReport, run};
 
-/// Sweeps of fewer seeds are not asked to have shown everything.
-const SEEDS_THAT_SHOW: u64 = 20;
+/// Minimum number of seeds from which a sweep must cover every required event.
+const COVERAGE_SEEDS_MIN: u64 = 20;
 
-/// What every sweep must have shown: a fault that never struck, or a caller who never came, proves
-/// nothing.
-const MUST_BE_SHOWN: &[&str] = &[
+/// Events that a sweep must cover. A pass proves nothing about a fault or a client that never occurred.
+const REQUIRED_EVENTS: &[&str] = &[
     "answers after unknown",
     "answers while nothing was wrong",
     "bodies cut off",
@@ -87,30 +86,30 @@ impl Edge {
 
     #[expect(clippy::print_stdout, reason = "what the command is for")]
     fn run_here(&self, seed: u64, entropy: fn(u64)) -> u8 {
-        // From here on whoever asks the system for random bytes gets the seed's.
+        // From here on, OS randomness is derived from the seed.
         entropy(seed);
-        let begun = real_time();
+        let start = real_time();
         let plan = EdgePlan { seed, seconds: self.seconds, calm: self.calm, echo: self.echo };
         let report = run(&plan);
-        let took = real_time().saturating_sub(begun).as_millis();
-        print!("{}", told(seed, &report));
+        let took = real_time().saturating_sub(start).as_millis();
+        print!("{}", format_report(seed, &report));
         println!("took          {took} ms, {} times real time", u128::from(report.virtual_ms) / took.max(1));
         if report.violations.is_empty() { PASSED } else { VIOLATED }
     }
 
     #[expect(clippy::print_stdout, reason = "what the command is for")]
     fn sweep(&self) -> Result<u8, String> {
-        let (begun, mut virtual_ms) = (real_time(), 0);
+        let (start, mut virtual_ms) = (real_time(), 0);
         let mut counts: BTreeMap<String, u64> = BTreeMap::new();
         for seed in self.seeds.first..=self.seeds.last {
-            let (code, text) = self.apart(seed)?;
+            let (code, text) = self.run_in_child(seed)?;
             if code != Some(i32::from(PASSED)) {
                 println!("{text}");
-                println!("again         mpss-sim edge --seed={seed} {}", self.scene().join(" "));
+                println!("again         mpss-sim edge --seed={seed} {}", self.scenario_arguments().join(" "));
                 return Ok(if code == Some(i32::from(VIOLATED)) { VIOLATED } else { INCONCLUSIVE });
             }
             if self.twice {
-                let again = self.apart(seed)?.1;
+                let again = self.run_in_child(seed)?.1;
                 let traces = [&text, &again].map(|text| field(text, "trace").to_owned());
                 if traces[0].is_empty() || traces[0] != traces[1] {
                     println!("seed {seed}: {}, then {}\n{text}\n{again}", traces[0], traces[1]);
@@ -126,7 +125,7 @@ impl Edge {
         for (what, times) in &counts {
             println!("{times:>9}  {what}");
         }
-        let (runs, took) = (self.seeds.count(), real_time().saturating_sub(begun));
+        let (runs, took) = (self.seeds.count(), real_time().saturating_sub(start));
         let twice = if self.twice { " twice, equal traces" } else { "" };
         println!(
             "{runs} seeds{twice}, 0 violations; {} virtual seconds in {} s, {} times real time",
@@ -134,31 +133,31 @@ impl Edge {
             took.as_secs(),
             u128::from(virtual_ms) / took.as_millis().max(1)
         );
-        let unseen: Vec<_> = MUST_BE_SHOWN.iter().filter(|what| !counts.contains_key(**what)).collect();
-        if runs >= SEEDS_THAT_SHOW && !self.calm && !unseen.is_empty() {
+        let unseen: Vec<_> = REQUIRED_EVENTS.iter().filter(|what| !counts.contains_key(**what)).collect();
+        if runs >= COVERAGE_SEEDS_MIN && !self.calm && !unseen.is_empty() {
             return Err(format!("never seen in {runs} seeds: {unseen:?}"));
         }
         Ok(PASSED)
     }
 
-    /// The arguments that make the same scene in another process.
-    fn scene(&self) -> Vec<String> {
+    /// Returns the arguments that reproduce this scenario in another process.
+    fn scenario_arguments(&self) -> Vec<String> {
         let calm = self.calm.then(|| "--calm".to_owned());
         std::iter::once(format!("--seconds={}", self.seconds)).chain(calm).collect()
     }
 
-    /// One seed in a process of its own: exit code and what it printed.
-    fn apart(&self, seed: u64) -> Result<(Option<i32>, String), String> {
-        let program = std::env::current_exe().map_err(|error| error.to_string())?;
-        let mut command = Command::new(program);
-        command.arg("edge").arg(format!("--seed={seed}")).args(self.scene());
+    /// Runs one seed in a child process and returns its exit code and output.
+    fn run_in_child(&self, seed: u64) -> Result<(Option<i32>, String), String> {
+        let binary = std::env::current_exe().map_err(|error| error.to_string())?;
+        let mut command = Command::new(binary);
+        command.arg("edge").arg(format!("--seed={seed}")).args(self.scenario_arguments());
         let output = command.output().map_err(|error| error.to_string())?;
         let text = format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
         Ok((output.status.code(), text))
     }
 }
 
-fn told(seed: u64, report: &EdgeReport) -> String {
+fn format_report(seed: u64, report: &EdgeReport) -> String {
     let mut text = String::new();
     let mut line = |name: &str, what: String| text.push_str(&format!("{name:<13} {what}\n"));
     line("seed", seed.to_string());
@@ -167,8 +166,8 @@ fn told(seed: u64, report: &EdgeReport) -> String {
     for (what, times) in &report.counts {
         line("count", format!("{times:>7} {what}"));
     }
-    for told in &report.last {
-        line("", told.clone());
+    for event in &report.last {
+        line("", event.clone());
     }
     for (property, what) in &report.violations {
         line("VIOLATED", format!("{property}: {what}"));

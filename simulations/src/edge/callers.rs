@@ -1,5 +1,5 @@
-//! Well-behaved HTTP clients: each has an account, asks over HTTP, asks again with the same request id when nothing or
-//! *unknown* came back, and writes down what was answered. Some lose patience.
+//! Well-behaved HTTP clients. Each has an account, retries with the same idempotency key after a lost response or an
+//! unknown outcome, and records its responses. Some give up early.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -26,37 +26,37 @@ use crate::world::SeededRandom;
 const PRICE: i64 = 200;
 /// Opening balance of every subscriber, in fen.
 pub const ENDOWMENT: i64 = 1_000_000;
-/// How long after everything is well again a request may still be without an answer.
-const PATIENCE: Duration = Duration::from_secs(60);
-/// While nothing is wrong, a request is answered within this time.
-const CALM_MAX: Duration = Duration::from_secs(2);
-/// Pauses between tries, in ms.
-const PAUSE_MS: (u64, u64) = (20, 400);
+/// Time after the end of the workload within which every request must get a final response.
+const FINAL_RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
+/// Maximum response time while no fault is active.
+const RESPONSE_TIME_MAX: Duration = Duration::from_secs(2);
+/// Range of the backoff between attempts, in ms.
+const BACKOFF_MS: (u64, u64) = (20, 400);
 
-/// State known to one subscriber.
+/// The outcomes that one subscriber has received.
 #[derive(Debug, Clone, Default)]
 pub struct Knows {
-    /// Orders that were answered, declined ones included.
+    /// Ids of orders with a final response, including declined ones.
     pub orders: BTreeSet<String>,
-    /// Purchases whose outcome was never asked for again.
+    /// Number of purchases abandoned with an unknown outcome.
     pub orders_open: usize,
-    /// Transfers that were answered.
+    /// Ids of transfers with a final response.
     pub transfers: BTreeSet<String>,
-    /// Transfers whose outcome was never asked for again.
+    /// Number of transfers abandoned with an unknown outcome.
     pub transfers_open: usize,
 }
 
-/// States known to all subscribers, by number.
+/// The outcomes that all subscribers have received, by number.
 pub type Book = Arc<Mutex<BTreeMap<String, (Person, Knows)>>>;
 
 /// Outcome of a request, as its caller sees it.
 #[derive(Debug)]
 pub enum Ended {
-    /// It was answered.
+    /// A final response arrived.
     Answered(Response),
-    /// The caller has gone. It may have been done only when `unknown`.
+    /// The caller gave up.
     Gone {
-        /// Some try may have been carried out.
+        /// `true` if an attempt may have been applied.
         unknown: bool,
     },
 }
@@ -64,39 +64,39 @@ pub enum Ended {
 /// Retry policy of a caller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Patience {
-    /// Until there is an answer.
+    /// Retries until there is a final response.
     Endless,
-    /// Until anything but an answer came.
+    /// Makes one attempt.
     OneTry,
-    /// Until it is told that nothing was done, which it believes.
+    /// Gives up on a response that says nothing was applied, unless an earlier outcome is unknown.
     Believing,
 }
 
-/// Somebody who asks, from the host this was made on. Cheap to clone.
+/// A client on one simulated host. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Caller {
-    /// The way to provinces.
+    /// Its HTTP client.
     pub http: Http,
-    /// The scene that all hosts share.
+    /// State shared by all hosts.
     pub scene: Scene,
-    /// By chance.
+    /// Its random generator.
     pub random: Arc<SeededRandom>,
 }
 
 impl Caller {
-    /// Asks a province until there is an answer, or patience is at its end.
-    pub async fn ask(&self, province: ProvinceId, path: &str, key: &str, body: &Value, patience: Patience) -> Ended {
+    /// Sends a `POST` request to a province and retries it according to the policy.
+    pub async fn ask(&self, province: ProvinceId, path: &str, key: &str, body: &Value, policy: Patience) -> Ended {
         let url = format!("http://{}:{PUBLIC_PORT}", name_of(province));
         let headers = [("content-type", "application/json"), ("idempotency-key", key)];
         let headers = headers.map(|(name, value)| (name.to_owned(), value.to_owned()));
-        let (calm, begun) = (self.scene.calm(now()), now());
-        let (mut unknown, mut hurried) = (false, false);
-        for tries in 1_u32.. {
-            let deadline = Duration::from_millis(*self.random.pick(&[250, 2_000, 20_000, 20_000]));
-            hurried |= deadline < CALM_MAX;
+        let (calm, start) = (self.scene.calm(now()), now());
+        let (mut unknown, mut short_timeout) = (false, false);
+        for attempts in 1_u32.. {
+            let timeout = Duration::from_millis(*self.random.pick(&[250, 2_000, 20_000, 20_000]));
+            short_timeout |= timeout < RESPONSE_TIME_MAX;
             let (method, body) = ("POST".to_owned(), Bytes::from(body.to_string()));
             let call = PeerCall { method, path: path.to_owned(), headers: headers.to_vec(), body };
-            let request_outcome = match request_outcome::of(self.http.send(&url, call, deadline).await) {
+            let request_outcome = match request_outcome::of(self.http.send(&url, call, timeout).await) {
                 Ok(request_outcome) => request_outcome,
                 Err(what) => {
                     self.scene.violated("one fate", format!("{key}: {what}"));
@@ -104,13 +104,13 @@ impl Caller {
                 }
             };
             self.scene.count("tries");
-            let pause_min = match &request_outcome {
+            let backoff_min = match &request_outcome {
                 RequestOutcome::Answer(reply) => {
-                    if tries > 1 && unknown {
+                    if attempts > 1 && unknown {
                         self.scene.count("answers after unknown");
                     }
-                    self.judge_calm(key, calm, begun, hurried);
-                    self.scene.tell(now(), &format!("{key}: {} after {tries}", reply.status));
+                    self.check_response_time(key, calm, start, short_timeout);
+                    self.scene.tell(now(), &format!("{key}: {} after {attempts}", reply.status));
                     return Ended::Answered(reply.clone());
                 }
                 RequestOutcome::Refused(seconds) => {
@@ -123,42 +123,42 @@ impl Caller {
                     0
                 }
             };
-            let believes =
-                patience == Patience::Believing && matches!(request_outcome, RequestOutcome::Refused(_)) && !unknown;
-            if believes {
+            let gives_up =
+                policy == Patience::Believing && matches!(request_outcome, RequestOutcome::Refused(_)) && !unknown;
+            if gives_up {
                 self.scene.count("callers who believed that nothing was done");
             }
-            if believes || patience == Patience::OneTry {
+            if gives_up || policy == Patience::OneTry {
                 self.scene.count("callers gone for ever");
                 self.scene.tell(now(), &format!("{key}: its caller has gone, unknown: {unknown}"));
                 return Ended::Gone { unknown };
             }
-            if self.scene.until().is_some_and(|until| now() > until + PATIENCE) {
-                self.scene.violated("answered in the end", format!("{key}: no answer after {tries} tries"));
+            if self.scene.until().is_some_and(|until| now() > until + FINAL_RESPONSE_TIMEOUT) {
+                self.scene.violated("answered in the end", format!("{key}: no answer after {attempts} tries"));
                 return Ended::Gone { unknown: true };
             }
-            let pause = pause_min + self.random.between(PAUSE_MS.0, PAUSE_MS.1);
-            tokio::time::sleep(Duration::from_millis(pause)).await;
+            let backoff = backoff_min + self.random.between(BACKOFF_MS.0, BACKOFF_MS.1);
+            tokio::time::sleep(Duration::from_millis(backoff)).await;
         }
         unreachable!("tries are not bounded");
     }
 
-    /// While nothing is wrong for anybody, everybody is answered soon, whatever rude callers do.
-    fn judge_calm(&self, key: &str, calm: Option<super::scene::Calm>, begun: Duration, hurried: bool) {
-        if hurried || !calm.is_some_and(|calm| self.scene.still(calm)) {
+    /// Checks the response time if no fault was active during the request. Misbehaving clients must not affect it.
+    fn check_response_time(&self, key: &str, calm: Option<super::scene::Calm>, start: Duration, short_timeout: bool) {
+        if short_timeout || !calm.is_some_and(|calm| self.scene.still(calm)) {
             return;
         }
         self.scene.count("answers while nothing was wrong");
-        let took = now().saturating_sub(begun);
-        if took > CALM_MAX {
+        let took = now().saturating_sub(start);
+        if took > RESPONSE_TIME_MAX {
             self.scene.violated("answered meanwhile", format!("{key}: answered after {} ms", ms(took)));
         }
     }
 
-    /// Something that must succeed because nothing is wrong yet.
+    /// Sends a setup request and returns the response body.
     ///
     /// # Errors
-    /// When it does not.
+    /// Fails unless the status is 2xx.
     pub async fn must(&self, province: ProvinceId, path: &str, key: &str, body: Value) -> Result<Value, String> {
         match self.ask(province, path, key, &body, Patience::Endless).await {
             Ended::Answered(reply) if reply.status < 300 => Ok(reply.body),
@@ -166,10 +166,10 @@ impl Caller {
         }
     }
 
-    /// Puts a product on sale.
+    /// Admits an SP and publishes a product.
     ///
     /// # Errors
-    /// When a step is refused.
+    /// Fails if a step is refused.
     pub async fn set_out(&self, province: ProvinceId, scope: &'static str) -> Result<Goods, String> {
         let what = format!("{province}-{scope}");
         let sp = json!({ "name": what, "notice_url": "http://sp" });
@@ -186,10 +186,10 @@ impl Caller {
         Ok(Goods { product, province, scope, application: Application::Lottery, draws: false })
     }
 
-    /// Opens an account and pays the endowment in.
+    /// Opens an account with a balance of [`ENDOWMENT`].
     ///
     /// # Errors
-    /// When it is refused.
+    /// Fails if a step is refused.
     pub async fn move_in(&self, home: ProvinceId, msisdn: &str, book: &Book) -> Result<Person, String> {
         let open = json!({ "msisdn": msisdn, "kind": "virtual", "payment_password": PASSWORD });
         let account = self.must(home, "/v1/accounts", &format!("open-{msisdn}"), open).await?;
@@ -202,16 +202,16 @@ impl Caller {
         Ok(person)
     }
 
-    /// Lives: does one thing after the other until the time is over.
-    pub async fn live(self, me: Person, others: Arc<Vec<Person>>, goods: Arc<Vec<Goods>>, book: Book) {
+    /// Makes purchases, transfers and reversals until the workload ends.
+    pub async fn live(self, subscriber: Person, others: Arc<Vec<Person>>, goods: Arc<Vec<Goods>>, book: Book) {
         let mut bought: Vec<(ProvinceId, String)> = Vec::new();
         for turn in 0_u32.. {
             tokio::time::sleep(Duration::from_millis(self.random.between(100, 2_500))).await;
             if self.scene.until().is_some_and(|until| now() >= until) {
                 return;
             }
-            let key = format!("{}-{turn}", me.msisdn);
-            let patience = match self.random.below(100) {
+            let key = format!("{}-{turn}", subscriber.msisdn);
+            let policy = match self.random.below(100) {
                 0..15 => Patience::OneTry,
                 15..45 => Patience::Believing,
                 _ => Patience::Endless,
@@ -219,15 +219,15 @@ impl Caller {
             match self.random.below(100) {
                 0..75 => {
                     let goods = self.random.pick(&goods).clone();
-                    if let Some(order) = self.buy(&me, &goods, &key, patience, &book).await {
+                    if let Some(order) = self.buy(&subscriber, &goods, &key, policy, &book).await {
                         bought.push(order);
                     }
                 }
-                75..90 => self.send_money(&me, self.random.pick(&others), &key, patience, &book).await,
+                75..90 => self.transfer(&subscriber, self.random.pick(&others), &key, policy, &book).await,
                 _ if !bought.is_empty() => {
                     let (province, order) = self.random.pick(&bought).clone();
                     let path = format!("/v1/orders/{order}/reversal");
-                    self.ask(province, &path, &key, &json!({ "reason": "buyer asked" }), patience).await;
+                    self.ask(province, &path, &key, &json!({ "reason": "buyer asked" }), policy).await;
                     self.scene.count("reversals asked for");
                 }
                 _ => {}
@@ -235,23 +235,23 @@ impl Caller {
         }
     }
 
-    /// Buys, and buys again with the same request id now and then; returns the order that was taken.
+    /// Buys a product, sometimes repeating the request, and returns the serving province and the order id.
     pub async fn buy(
         &self,
-        me: &Person,
+        subscriber: &Person,
         goods: &Goods,
         key: &str,
-        patience: Patience,
+        policy: Patience,
         book: &Book,
     ) -> Option<(ProvinceId, String)> {
-        let body = purchase(me, goods);
-        // The traveller asks at home for the nation's goods, elsewhere for what is sold there.
-        let asked = if goods.scope == "national" { me.home } else { goods.province };
-        let order = note_order(self.ask(asked, "/v1/orders", key, &body, patience).await, me, book)?;
+        let body = purchase(subscriber, goods);
+        // National products are ordered in the home province, all others in the province that sells them.
+        let province = if goods.scope == "national" { subscriber.home } else { goods.province };
+        let order = note_order(self.ask(province, "/v1/orders", key, &body, policy).await, subscriber, book)?;
         self.scene.count("orders answered");
         if self.random.happens(100_000) {
-            let again = self.ask(asked, "/v1/orders", key, &body, Patience::Endless).await;
-            let again = note_order(again, me, book);
+            let again = self.ask(province, "/v1/orders", key, &body, Patience::Endless).await;
+            let again = note_order(again, subscriber, book);
             self.scene.count("orders asked for twice");
             if again.as_deref() != Some(order.as_str()) {
                 self.scene.violated("one effect", format!("{key}: order {order}, then {again:?}"));
@@ -260,55 +260,56 @@ impl Caller {
         Some((serving_of(&order)?, order))
     }
 
-    async fn send_money(&self, me: &Person, payee: &Person, key: &str, patience: Patience, book: &Book) {
-        if payee.msisdn == me.msisdn {
+    async fn transfer(&self, subscriber: &Person, payee: &Person, key: &str, policy: Patience, book: &Book) {
+        if payee.msisdn == subscriber.msisdn {
             return;
         }
         let body = json!({
-            "payer_msisdn": me.msisdn, "payee_msisdn": payee.msisdn, "amount": "1.00", "payment_password": PASSWORD,
+            "payer_msisdn": subscriber.msisdn, "payee_msisdn": payee.msisdn, "amount": "1.00",
+            "payment_password": PASSWORD,
         });
-        let ended = self.ask(me.home, "/v1/transfers", key, &body, patience).await;
+        let ended = self.ask(subscriber.home, "/v1/transfers", key, &body, policy).await;
         let mut book = book.lock();
-        let Some((_, knows)) = book.get_mut(&me.msisdn) else { return };
+        let Some((_, outcomes)) = book.get_mut(&subscriber.msisdn) else { return };
         match ended {
             Ended::Answered(reply) => {
                 if let Some(id) = reply.body["transfer_id"].as_str() {
-                    knows.transfers.insert(id.to_owned());
+                    outcomes.transfers.insert(id.to_owned());
                     self.scene.count("transfers answered");
                 }
             }
-            Ended::Gone { unknown } => knows.transfers_open += usize::from(unknown),
+            Ended::Gone { unknown } => outcomes.transfers_open += usize::from(unknown),
         }
     }
 }
 
-/// Request body of a purchase.
+/// Returns the request body of a purchase.
 #[must_use]
-pub fn purchase(me: &Person, goods: &Goods) -> Value {
+pub fn purchase(subscriber: &Person, goods: &Goods) -> Value {
     json!({
-        "msisdn": me.msisdn, "product_id": goods.product, "quantity": 1, "account_kind": "virtual",
+        "msisdn": subscriber.msisdn, "product_id": goods.product, "quantity": 1, "account_kind": "virtual",
         "payment_password": PASSWORD, "channel": "app",
     })
 }
 
-/// Writes down what a purchase came to; returns the order, declined ones included.
-pub fn note_order(ended: Ended, me: &Person, book: &Book) -> Option<String> {
+/// Records the outcome of a purchase and returns the order id, even if it was declined.
+pub fn note_order(ended: Ended, subscriber: &Person, book: &Book) -> Option<String> {
     let mut book = book.lock();
-    let (_, knows) = book.get_mut(&me.msisdn)?;
+    let (_, outcomes) = book.get_mut(&subscriber.msisdn)?;
     match ended {
         Ended::Answered(reply) => {
             let order = reply.body["order_id"].as_str().map(str::to_owned)?;
-            knows.orders.insert(order.clone());
+            outcomes.orders.insert(order.clone());
             Some(order)
         }
         Ended::Gone { unknown } => {
-            knows.orders_open += usize::from(unknown);
+            outcomes.orders_open += usize::from(unknown);
             None
         }
     }
 }
 
-/// The province that an order's id names.
+/// Returns the serving province encoded in an order id.
 fn serving_of(order: &str) -> Option<ProvinceId> {
     ProvinceId::new(order.split('-').nth(1)?.parse().ok()?)
 }

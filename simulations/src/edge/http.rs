@@ -1,4 +1,4 @@
-//! HTTP/1.1 over the simulated network: what a caller's program and a province's link are made of.
+//! HTTP/1.1 client over the simulated network, for callers and for requests between provinces.
 
 use std::time::Duration;
 
@@ -16,10 +16,10 @@ use mpss_runtime::BoxFuture;
 use super::scene::Scene;
 use super::tcp::Connector;
 
-/// How long an unused connection is kept, as the product's own link does.
+/// Idle timeout of pooled connections; the same as in production.
 const IDLE_MAX: Duration = Duration::from_secs(3);
 
-/// A client with connections of its own, for the host that runs at the moment. Cheap to clone.
+/// An HTTP client with its own connection pool. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Http {
     client: Client<Connector, Full<Bytes>>,
@@ -27,7 +27,7 @@ pub struct Http {
 }
 
 impl Http {
-    /// A client without connections yet. To be made on its host.
+    /// Creates a client. It must be called on the host that uses it.
     #[must_use]
     pub fn new(scene: Scene) -> Self {
         let mut builder = Client::builder(TokioExecutor::new());
@@ -51,7 +51,7 @@ impl Http {
             request = request.header(name, value);
         }
         let request = request.body(Full::new(call.body.clone())).map_err(|_| NoReply::NotSent)?;
-        let asked = async {
+        let exchange = async {
             let response = self.client.request(request).await;
             let response =
                 response.map_err(|error| if error.is_connect() { NoReply::NotSent } else { NoReply::Unknown })?;
@@ -63,14 +63,14 @@ impl Http {
                 .collect();
             Ok(PeerReply { status: parts.status.as_u16(), headers, body: body.to_bytes() })
         };
-        tokio::time::timeout(deadline, asked).await.unwrap_or_else(|_| {
+        tokio::time::timeout(deadline, exchange).await.unwrap_or_else(|_| {
             self.scene.count("requests given up by their caller");
             Err(NoReply::Unknown)
         })
     }
 }
 
-/// The link of one province to the others.
+/// A province's link to the other provinces.
 #[derive(Debug)]
 pub struct Link(pub Http);
 

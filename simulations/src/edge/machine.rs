@@ -1,5 +1,5 @@
-//! One province's machine on the simulated network: a disk that outlives the process, and the
-//! product's own node behind the product's own doors.
+//! A province's machine on the simulated network: a disk that survives crashes, and a production node behind the
+//! production listeners.
 
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -28,22 +28,22 @@ use super::spawner::HostSpawner;
 use super::tcp::Listener;
 use crate::outside::{SimSmsc, SimSps};
 
-/// The public API's listener.
+/// Port of the public API.
 pub const PUBLIC_PORT: u16 = 80;
-/// The inter-province API's listener.
+/// Port of the inter-province API.
 pub const PEER_PORT: u16 = 81;
-/// Connections at one door at most: few, so that callers can take them all.
+/// Connection limit of a listener; low enough for clients to reach it.
 pub const CONNECTIONS_MAX: usize = 40;
-/// Requests being worked on at once at most.
+/// Limit of requests in flight.
 pub const IN_FLIGHT_MAX: usize = 12;
-/// Headers and bodies must have come within this time.
+/// Timeout for receiving the headers, and separately the body.
 pub const HEADER_DEADLINE: Duration = Duration::from_secs(2);
-/// How long an idle connection is kept; a whole number of header deadlines, so that the end is exact.
+/// Idle timeout of a connection. It is a multiple of the header timeout, so that its expiry is exact.
 pub const IDLE_MAX: Duration = Duration::from_secs(10);
-/// Bytes of a body at most.
+/// Maximum size of a request body, in bytes.
 pub const BODY_BYTES_MAX: usize = 65_536;
 
-/// The machine. Cheap to clone.
+/// A simulated machine. Cheap to clone.
 #[derive(Clone)]
 pub struct Machine {
     /// The machine's province.
@@ -59,13 +59,13 @@ pub struct Machine {
 #[derive(Default)]
 struct Shared {
     running: Mutex<Option<Running>>,
-    /// How often a process was started, told to stop or ended here.
+    /// Number of starts, shutdown requests and exits of its process.
     changes: AtomicU64,
-    /// Until when the disk answers nobody, in ms since the run began.
+    /// End of the disk stall, in ms since the start of the run.
     stalled_until_ms: AtomicU64,
 }
 
-/// A process.
+/// A running process.
 struct Running {
     context: Context,
     services: Services,
@@ -77,22 +77,22 @@ struct Running {
 /// Connections and requests held by a machine's listeners.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Held {
-    /// Connections of callers.
+    /// Number of connections to the public API.
     pub callers: usize,
-    /// Connections of provinces.
+    /// Number of connections to the inter-province API.
     pub provinces: usize,
-    /// Requests of both that are being worked on.
+    /// Number of requests in flight, for each separate limit.
     pub requests: [usize; 3],
 }
 
-/// A machine's name on the network.
+/// Returns the host name of a province's machine.
 #[must_use]
 pub fn name_of(province: ProvinceId) -> String {
     format!("p{province}")
 }
 
 impl Machine {
-    /// A machine that is off.
+    /// Creates a machine without a process.
     #[must_use]
     pub fn new(province: ProvinceId, scene: Scene) -> Self {
         let device = Device::default();
@@ -107,10 +107,10 @@ impl Machine {
         Self { province, name: name_of(province), device, scene, shared }
     }
 
-    /// Runs the process until it is told to stop. What it was doing when it crashes is gone.
+    /// Runs the process until it is stopped. A crash drops this future.
     ///
     /// # Errors
-    /// Why the node does not start, or must not go on.
+    /// Fails if the node does not start or hits a fatal error.
     pub async fn run(self, provinces: Vec<ProvinceId>, sps: Arc<SimSps>, smsc: Arc<SimSmsc>) -> turmoil::Result {
         let (public, peer) = (Listener::bind(PUBLIC_PORT).await?, Listener::bind(PEER_PORT).await?);
         let clock = Arc::new(EdgeClock::here());
@@ -120,7 +120,7 @@ impl Machine {
             random: self.scene.random.named(&format!("{} {start}", self.name)),
             spawner: Arc::new(HostSpawner::default()),
             disk: self.device.open(),
-            transport: Arc::new(Alone),
+            transport: Arc::new(NoPeers),
         };
         let others: Vec<_> = provinces.iter().copied().filter(|other| *other != self.province).collect();
         let link = Arc::new(Link(Http::new(self.scene.clone())));
@@ -137,15 +137,15 @@ impl Machine {
         };
         let settings = self.settings(&others);
         let (node, services) = Node::start_inside(settings, seams.clone(), outside).await?;
-        let (shut, closing) = watch::channel(false);
-        let mut doors = Vec::new();
+        let (shutdown_sender, closing) = watch::channel(false);
+        let mut listeners = Vec::new();
         let mut spawners = Vec::new();
         for (listener, router) in [(public, services.public.clone()), (peer, services.peer.clone())] {
             let spawner = HostSpawner::default();
-            // A closing door waits longer than any request may take, so that it closes behind the last.
+            // A closing listener waits longer than the request timeout, so every request in flight completes.
             let options = ServeOptions { idle_max: IDLE_MAX, ..ServeOptions::new(&node.context().settings.door) };
             let seams = Seams { spawner: Arc::new(spawner.clone()) as Arc<dyn Spawner>, ..seams.clone() };
-            doors.push(tokio::spawn(serve_on(listener, router, options, seams, closing.clone())));
+            listeners.push(tokio::spawn(serve_on(listener, router, options, seams, closing.clone())));
             spawners.push(spawner);
         }
         let (stop, mut stopped) = watch::channel(false);
@@ -158,9 +158,9 @@ impl Machine {
             why = node.wait_fatal() => return Err(format!("{} must not go on: {why}", self.name).into()),
             _ = stopped.wait_for(|stop| *stop) => {}
         }
-        shut.send_replace(true);
-        for door in doors {
-            door.await?;
+        shutdown_sender.send_replace(true);
+        for listener in listeners {
+            listener.await?;
         }
         node.shutdown().await;
         if let Some(held) = self.held().filter(|held| held.callers + held.provinces > 0) {
@@ -171,7 +171,7 @@ impl Machine {
         Ok(())
     }
 
-    /// Tells the process to stop in order.
+    /// Requests a graceful shutdown.
     pub fn stop(&self) {
         self.shared.changes.fetch_add(1, Ordering::Relaxed);
         if let Some(running) = &*self.shared.running.lock() {
@@ -179,30 +179,30 @@ impl Machine {
         }
     }
 
-    /// The process is gone, or about to be.
+    /// Records that the process has exited or is about to crash.
     pub fn gone(&self) {
         self.shared.changes.fetch_add(1, Ordering::Relaxed);
         drop(self.shared.running.lock().take());
     }
 
-    /// True while a process serves here.
+    /// Returns `true` while a process is serving.
     #[must_use]
     pub fn is_up(&self) -> bool {
         self.shared.running.lock().is_some()
     }
 
-    /// Rises whenever a process comes or goes.
+    /// Returns a counter that increases whenever a process starts or stops.
     #[must_use]
     pub fn changes(&self) -> u64 {
         self.shared.changes.load(Ordering::Relaxed)
     }
 
-    /// Reads the state of the process; `None` while there is none.
-    pub fn read<R>(&self, look: impl FnOnce(&State) -> R) -> Option<R> {
-        self.shared.running.lock().as_ref().map(|running| running.context.replica.read(look))
+    /// Reads the replicated state, or returns `None` if no process is running.
+    pub fn read<R>(&self, query: impl FnOnce(&State) -> R) -> Option<R> {
+        self.shared.running.lock().as_ref().map(|running| running.context.replica.read(query))
     }
 
-    /// What is held at the doors, while there is a process.
+    /// Returns the connections and requests at the listeners, or `None` if no process is running.
     #[must_use]
     pub fn held(&self) -> Option<Held> {
         self.shared.running.lock().as_ref().map(|running| Held {
@@ -212,7 +212,7 @@ impl Machine {
         })
     }
 
-    /// The disk answers nobody until then.
+    /// Stalls the disk until `until`.
     pub fn stall(&self, until: Duration) {
         self.shared.stalled_until_ms.fetch_max(super::clock::ms(until), Ordering::Relaxed);
     }
@@ -230,7 +230,7 @@ impl Machine {
         line("replication.propose_deadline_ms = 3000".to_owned());
         line("dispatch.try_deadline_ms = 1500".to_owned());
         line("dispatch.payment_deadline_ms = 3500".to_owned());
-        // Whoever asks every second keeps a connection, and here everything is to become quiet.
+        // Frequent polling would keep a connection open, but the run ends only when all are closed.
         line("dispatch.national_goods_ms = 3600000".to_owned());
         line(format!("door.connections_max = {CONNECTIONS_MAX}"));
         line(format!("door.requests_in_flight_max = {IN_FLIGHT_MAX}"));
@@ -260,10 +260,10 @@ fn urls(province: ProvinceId) -> ProvinceUrls {
     vec![format!("http://{}:{PEER_PORT}", name_of(province))]
 }
 
-/// A replica without others.
-struct Alone;
+/// Raft transport of a replica that has no peers.
+struct NoPeers;
 
-impl Transport for Alone {
+impl Transport for NoPeers {
     fn call(&self, _: u64, address: &str, _: Bytes, _: Duration) -> BoxFuture<'static, Result<Bytes, CallError>> {
         let unreachable = CallError::Unreachable(address.to_owned());
         Box::pin(async { Err(unreachable) })

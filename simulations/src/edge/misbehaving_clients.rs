@@ -1,5 +1,5 @@
-//! Misbehaving HTTP clients: slow, silent, too many, cut off, or saying more than they announced. Each is cut or
-//! answered within its deadline, to the millisecond, and nothing is done twice for it.
+//! Misbehaving HTTP clients: slow, silent, too numerous, cut off, or sending more than they announced. Each must be
+//! disconnected or get a response when its timeout expires, and none of its requests may be applied twice.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,63 +24,63 @@ use super::request_outcome::{self, RequestOutcome};
 use super::scene::Calm;
 use crate::people::{Goods, Person};
 
-/// One way to or from the rude caller's host, always the same.
+/// Fixed one-way latency of the misbehaving clients' host.
 pub const LATENCY: Duration = Duration::from_millis(5);
-/// How far a moment may be from the one expected: ways there and back, and the steps of time.
+/// Tolerance of timing checks, for round trips and simulation steps.
 const SLACK: Duration = Duration::from_millis(30);
-/// How long a request that is well formed may take, whatever is wrong.
-const ANSWER_MAX: Duration = Duration::from_secs(9);
-/// How long a new caller may wait for a place and an answer while all places are taken by connections that are silent:
-/// for each crowd at the machine. The queue is served in order and a place is freed every 20 ms, so a whole crowd that came
-/// just before takes 960 ms. With one crowd this is less than the crowd stays.
+/// Maximum response time of a well-formed request under any fault.
+const RESPONSE_TIME_MAX: Duration = Duration::from_secs(9);
+/// Maximum response time for a new client while silent connections fill the limit, per crowd at the machine. The queue
+/// is served in order and a slot is freed every 20 ms, so a crowd that has just arrived takes 960 ms. For one crowd
+/// this is shorter than its stay.
 const NEW_CALLER_MAX: Duration = Duration::from_secs(1);
-/// Duration of a connection flood.
-const CROWD_STAYS: Duration = Duration::from_secs(3);
-/// Requests of a flood.
+/// Time for which a crowd of silent connections stays.
+const CROWD_DURATION: Duration = Duration::from_secs(3);
+/// Number of requests in a flood.
 const FLOOD: usize = 3 * IN_FLIGHT_MAX;
-/// Duration of a disk stall; below a request's deadline.
+/// Duration of a disk stall; shorter than the request timeout.
 const STALL: Duration = Duration::from_millis(1_200);
-/// How long it does under a flood: less than a proposal waits, or more.
+/// Durations of a disk stall during a flood, in ms: shorter and longer than the proposal timeout.
 const FLOOD_STALLS_MS: [u64; 2] = [1_200, 4_000];
 
 const HEALTH: &[u8] = b"GET /healthz HTTP/1.1\r\nhost: n\r\n\r\n";
 
-/// The rude caller's world.
+/// A misbehaving client.
 #[derive(Debug, Clone)]
 pub struct Rude {
-    /// The well-behaved client that it uses when it needs an answer.
+    /// The well-behaved client that it uses to learn an outcome.
     pub caller: Caller,
-    /// Machines it attacks.
+    /// The machines that it attacks.
     pub machines: Vec<Machine>,
-    /// Who it is in each province, and what it buys there.
+    /// Its subscriber and product in each province.
     pub selves: BTreeMap<ProvinceId, (Person, Goods)>,
-    /// States known to all subscribers.
+    /// The outcomes that all subscribers have received.
     pub book: Book,
-    /// The crowds of all rude callers: at which province, until when.
+    /// Province and end time of the crowds of all misbehaving clients.
     pub crowds: Arc<Mutex<Vec<(ProvinceId, Duration)>>>,
 }
 
-/// Outcome of a flood's request.
+/// Observations about one request of a flood.
 #[derive(Debug, Clone, Copy)]
-struct Came {
+struct FloodResult {
     sent: bool,
     served: bool,
     in_time: bool,
     at_once: bool,
 }
 
-/// Whether the outcome of a request is asked for later.
+/// Whether a request with an unknown outcome is retried later.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Later {
-    Asked,
-    NeverAsked,
+enum Retry {
+    Later,
+    Never,
 }
 
-/// One way of being rude, and how often it is drawn.
-type Way = (&'static str, u64);
+/// Name and weight of an attack.
+type Attack = (&'static str, u64);
 
 /// Attacks that other clients must not notice, with their weights.
-const WAYS: &[Way] = &[
+const ATTACKS: &[Attack] = &[
     ("slow headers", 4),
     ("silent connections", 2),
     ("idle connections", 3),
@@ -94,11 +94,11 @@ const WAYS: &[Way] = &[
     ("callers gone before the answer", 5),
 ];
 
-/// What makes others wait, and so is done in storms alone.
-const ROUGH_WAYS: &[Way] = &[("crowds", 6), ("floods", 4), ("deadlines between provinces", 6)];
+/// Attacks that delay other clients, and so run only during storms.
+const DISRUPTIVE_ATTACKS: &[Attack] = &[("crowds", 6), ("floods", 4), ("deadlines between provinces", 6)];
 
 impl Rude {
-    /// Is rude until the time is over.
+    /// Runs random attacks until the workload ends.
     pub async fn live(self, number: u64) {
         let mut turn = 0_u64;
         loop {
@@ -108,30 +108,30 @@ impl Rude {
             }
             turn += 1;
             let machine = self.caller.random.pick(&self.machines).clone();
-            let way = self.draw();
+            let attack = self.draw();
             let key = format!("rude-{number}-{turn}");
-            if self.be(way, &machine, &key).await.is_some() {
-                self.caller.scene.count(way);
+            if self.run_attack(attack, &machine, &key).await.is_some() {
+                self.caller.scene.count(attack);
             }
-            self.caller.scene.tell(now(), &format!("{key}: {way} at {}", machine.name));
+            self.caller.scene.tell(now(), &format!("{key}: {attack} at {}", machine.name));
         }
     }
 
     fn draw(&self) -> &'static str {
-        let rough = if self.caller.scene.stormy() { ROUGH_WAYS } else { &[] };
-        let mut drawn = self.caller.random.below(WAYS.iter().chain(rough).map(|(_, often)| often).sum());
-        for (way, often) in WAYS.iter().chain(rough) {
-            match drawn.checked_sub(*often) {
+        let disruptive = if self.caller.scene.stormy() { DISRUPTIVE_ATTACKS } else { &[] };
+        let mut drawn = self.caller.random.below(ATTACKS.iter().chain(disruptive).map(|(_, weight)| weight).sum());
+        for (attack, weight) in ATTACKS.iter().chain(disruptive) {
+            match drawn.checked_sub(*weight) {
                 Some(left) => drawn = left,
-                None => return way,
+                None => return attack,
             }
         }
         unreachable!("less than all were drawn")
     }
 
-    /// Nothing when the other side went away meanwhile, so that nothing was shown.
-    async fn be(&self, way: &'static str, machine: &Machine, key: &str) -> Option<()> {
-        match way {
+    /// Runs one attack. Returns `None` if it is inconclusive, for example because the process exited.
+    async fn run_attack(&self, attack: &'static str, machine: &Machine, key: &str) -> Option<()> {
+        match attack {
             "slow headers" => self.slow_headers(machine, key).await,
             "silent connections" => self.silent(machine, key).await,
             "idle connections" => self.idle(machine, key).await,
@@ -149,7 +149,7 @@ impl Rude {
         }
     }
 
-    /// Headers that do not end: seen by two looks, a deadline apart.
+    /// Sends headers that never end. The listener detects this at two checks, one header timeout apart.
     async fn slow_headers(&self, machine: &Machine, key: &str) -> Option<()> {
         let calm = self.caller.scene.calm(now());
         let mut raw = Raw::connect(machine, PUBLIC_PORT).await?;
@@ -158,18 +158,18 @@ impl Rude {
         raw.write(b"GET /healthz HTTP/1.1\r\nhost: n\r\nx-slow: ").await;
         let drip = self.caller.random.happens(500_000).then_some((&b"a"[..], HEADER_DEADLINE / 5));
         let closed = raw.closed(IDLE_MAX * 3, drip).await;
-        self.cut_at(&raw, key, closed, HEADER_DEADLINE * (periods + 2), self.made_room(calm, wait))
+        self.expect_closed_at(&raw, key, closed, HEADER_DEADLINE * (periods + 2), self.evictable(calm, wait))
     }
 
-    /// A connection on which nothing ever comes.
+    /// Opens a connection and sends nothing.
     async fn silent(&self, machine: &Machine, key: &str) -> Option<()> {
         let calm = self.caller.scene.calm(now());
         let mut raw = Raw::connect(machine, PUBLIC_PORT).await?;
         let closed = raw.closed(IDLE_MAX * 3, None).await;
-        self.cut_at(&raw, key, closed, IDLE_MAX, self.made_room(calm, IDLE_MAX))
+        self.expect_closed_at(&raw, key, closed, IDLE_MAX, self.evictable(calm, IDLE_MAX))
     }
 
-    /// A connection that is kept for later, and later does not come.
+    /// Sends one request and leaves the connection idle.
     async fn idle(&self, machine: &Machine, key: &str) -> Option<()> {
         let calm = self.caller.scene.calm(now());
         let mut raw = Raw::connect(machine, PUBLIC_PORT).await?;
@@ -177,31 +177,31 @@ impl Rude {
         tokio::time::sleep(wait).await;
         raw.write(HEALTH).await;
         let reply = raw.reply(SLACK).await;
-        let made_room = reply.is_none() && self.made_room(calm, wait).is_some();
+        let evictable = reply.is_none() && self.evictable(calm, wait).is_some();
         let closed = raw.closed(IDLE_MAX * 3, None).await;
-        let right = made_room || reply.is_some_and(|reply| reply.status == 200);
-        self.expect(&raw, "answered meanwhile", key, right, "no answer")?;
+        let holds = evictable || reply.is_some_and(|reply| reply.status == 200);
+        self.expect(&raw, "answered meanwhile", key, holds, "no answer")?;
         let expected = HEADER_DEADLINE * (periods + 1) + IDLE_MAX;
-        self.cut_at(&raw, key, closed, expected, self.made_room(calm, expected))
+        self.expect_closed_at(&raw, key, closed, expected, self.evictable(calm, expected))
     }
 
-    /// Half a request right behind a whole one. Nobody can tell from outside how much of what came
-    /// belongs to which, so that it is cut as an idle connection at the latest.
+    /// Sends half a request directly after a complete one. The listener cannot see the boundary between them, so only
+    /// the idle timeout is guaranteed to close the connection.
     async fn half(&self, machine: &Machine, key: &str) -> Option<()> {
         let mut raw = Raw::connect(machine, PUBLIC_PORT).await?;
         raw.write(&[HEALTH, b"GET /healthz HT"].concat()).await;
         let reply = raw.reply(SLACK).await;
         let closed = raw.closed(IDLE_MAX * 3, None).await;
         self.expect(&raw, "answered meanwhile", key, reply.is_some_and(|reply| reply.status == 200), "no answer")?;
-        let right = closed.is_some_and(|closed| closed <= HEADER_DEADLINE + IDLE_MAX + SLACK);
-        self.expect(&raw, "slow callers are cut", key, right, &format!("cut after {:?} ms", closed.map(ms)))
+        let holds = closed.is_some_and(|closed| closed <= HEADER_DEADLINE + IDLE_MAX + SLACK);
+        self.expect(&raw, "slow callers are cut", key, holds, &format!("cut after {:?} ms", closed.map(ms)))
     }
 
-    /// A body that does not end: answered 408 when its time is over, and nothing was done.
+    /// Sends a body that never ends. The response is 408 after the timeout, and nothing is applied.
     async fn slow_body(&self, machine: &Machine, key: &str) -> Option<()> {
         let mut raw = Raw::connect(machine, PUBLIC_PORT).await?;
         let (head, body) = self.purchase(machine, key);
-        let begun = now();
+        let start = now();
         raw.write(&head).await;
         let mut sent = body.len() / 3;
         raw.write(&body[..sent]).await;
@@ -209,25 +209,25 @@ impl Rude {
             if let Some(reply) = raw.reply(HEADER_DEADLINE / 4).await {
                 break Some(reply);
             }
-            // The last byte never comes.
+            // The last byte is never sent.
             if sent + 1 == body.len() || !raw.is_served() {
                 break None;
             }
             raw.write(&body[sent..=sent]).await;
             sent += 1;
         };
-        let took = now().saturating_sub(begun);
+        let took = now().saturating_sub(start);
         let status = reply.as_ref().map(|reply| reply.status);
         let busy = status == Some(503) && self.caller.scene.calm(now()).is_none();
-        let right = status == Some(408) && took >= HEADER_DEADLINE && took <= HEADER_DEADLINE + SLACK;
+        let holds = status == Some(408) && took >= HEADER_DEADLINE && took <= HEADER_DEADLINE + SLACK;
         let what = format!("a body that does not end was answered {status:?} after {} ms", ms(took));
-        self.expect(&raw, "slow callers are cut", key, right || busy, &what)?;
+        self.expect(&raw, "slow callers are cut", key, holds || busy, &what)?;
         drop(raw);
         self.settle(machine, key).await;
         Some(())
     }
 
-    /// A body that breaks off: nothing was done, and the whole request does it once.
+    /// Disconnects in the middle of a body. The retry must be applied exactly once.
     async fn body_cut_off(&self, machine: &Machine, key: &str) -> Option<()> {
         let mut raw = Raw::connect(machine, PUBLIC_PORT).await?;
         let (head, body) = self.purchase(machine, key);
@@ -238,23 +238,24 @@ impl Rude {
         Some(())
     }
 
-    /// More than was announced is the beginning of another request, and that is none.
+    /// Sends more than the announced length. The excess is parsed as another request, which is malformed.
     async fn longer_body(&self, machine: &Machine, key: &str) -> Option<()> {
         let mut raw = Raw::connect(machine, PUBLIC_PORT).await?;
         let (head, mut body) = self.purchase(machine, key);
         body.extend_from_slice(b"}}}} more than announced\r\n\r\n");
         raw.write(&[head, body].concat()).await;
-        let first = raw.reply(ANSWER_MAX).await;
+        let first = raw.reply(RESPONSE_TIME_MAX).await;
         let closed = raw.closed(SLACK, None).await;
-        let shown = self.expect(&raw, "one fate", key, first.is_some(), "the request before the rest was not answered");
+        let checked =
+            self.expect(&raw, "one fate", key, first.is_some(), "the request before the rest was not answered");
         let what = "what is no request left the connection open";
         self.expect(&raw, "slow callers are cut", key, closed.is_some(), what);
-        let noted = [self.note(key, machine, first, Later::Asked)];
-        self.settle_as(machine, key, &noted).await;
-        shown
+        let orders = [self.record(key, machine, first, Retry::Later)];
+        self.settle_as(machine, key, &orders).await;
+        checked
     }
 
-    /// Many requests in one write: answered in order, the same one twice with one effect.
+    /// Pipelines five requests. The responses arrive in order, and the duplicate purchase is applied once.
     async fn pipelined(&self, machine: &Machine, key: &str) -> Option<()> {
         let mut raw = Raw::connect(machine, PUBLIC_PORT).await?;
         let (head, body) = self.purchase(machine, key);
@@ -262,35 +263,35 @@ impl Rude {
         raw.write(&[HEALTH, &order, HEALTH, &order, HEALTH].concat()).await;
         let mut replies = Vec::new();
         while replies.len() < 5 {
-            match raw.reply(ANSWER_MAX * 2).await {
+            match raw.reply(RESPONSE_TIME_MAX * 2).await {
                 Some(reply) => replies.push(reply),
                 None => break,
             }
         }
         let statuses: Vec<u16> = replies.iter().map(|reply| reply.status).collect();
-        let right = statuses.len() == 5 && [0, 2, 4].iter().all(|at| statuses[*at] == 200);
+        let holds = statuses.len() == 5 && [0, 2, 4].iter().all(|at| statuses[*at] == 200);
         let what = format!("five requests were answered {statuses:?}");
-        let shown = self.expect(&raw, "one fate", key, right, &what);
+        let checked = self.expect(&raw, "one fate", key, holds, &what);
         drop(raw);
-        let noted = [1, 3].map(|at| self.note(key, machine, replies.get(at).cloned(), Later::Asked));
-        self.settle_as(machine, key, &noted).await;
-        shown
+        let orders = [1, 3].map(|at| self.record(key, machine, replies.get(at).cloned(), Retry::Later));
+        self.settle_as(machine, key, &orders).await;
+        checked
     }
 
-    /// Headers larger than any are: refused, and the connection is closed.
+    /// Sends oversized headers, which are rejected and close the connection.
     async fn huge_headers(&self, machine: &Machine, key: &str) -> Option<()> {
         let mut raw = Raw::connect(machine, PUBLIC_PORT).await?;
         let huge = "a".repeat(20_000);
         raw.write(format!("GET /healthz HTTP/1.1\r\nhost: n\r\nx-huge: {huge}\r\n\r\n").as_bytes()).await;
         let reply = raw.reply(SLACK).await;
         let closed = raw.closed(SLACK, None).await;
-        // The answer may be lost with the rest of what was sent, as a socket does that closes unread.
-        let right = closed.is_some() && reply.as_ref().is_none_or(|reply| reply.status == 431);
+        // The response may be lost, because the socket is closed with unread input.
+        let holds = closed.is_some() && reply.as_ref().is_none_or(|reply| reply.status == 431);
         let what = format!("answered {:?}, closed: {}", reply.map(|reply| reply.status), closed.is_some());
-        self.expect(&raw, "slow callers are cut", key, right, &what)
+        self.expect(&raw, "slow callers are cut", key, holds, &what)
     }
 
-    /// Bodies larger than any are: refused by their announcement, or when they were read.
+    /// Announces an oversized body, which is rejected either at once or after it is read.
     async fn huge_body(&self, machine: &Machine, key: &str) -> Option<()> {
         let mut raw = Raw::connect(machine, PUBLIC_PORT).await?;
         let bytes = *self.caller.random.pick(&[BODY_BYTES_MAX + 1, 4 * BODY_BYTES_MAX, 64 << 20]);
@@ -310,7 +311,7 @@ impl Rude {
         self.expect(&raw, "slow callers are cut", key, status == Some(413) || busy, &what)
     }
 
-    /// A caller who does not wait for the answer, and comes back later or never.
+    /// Disconnects before the response, and retries later or never.
     async fn gone(&self, machine: &Machine, key: &str) -> Option<()> {
         let mut raw = Raw::connect(machine, PUBLIC_PORT).await?;
         let (head, body) = self.purchase(machine, key);
@@ -325,44 +326,43 @@ impl Rude {
         Some(())
     }
 
-    /// More silent connections than there are places: a new caller is answered all the same, and as soon when the
-    /// crowd has gone.
+    /// Opens more silent connections than the limit. A new client must still get a prompt response, also afterwards.
     async fn crowd(&self, machine: &Machine, key: &str) -> Option<()> {
-        let until = now() + CROWD_STAYS;
+        let until = now() + CROWD_DURATION;
         self.caller.scene.trouble(until);
         self.crowds.lock().push((machine.province, until));
         let mut crowd = JoinSet::new();
         for _ in 0..CONNECTIONS_MAX + 8 {
             let machine = machine.clone();
             crowd.spawn(async move {
-                let stay = tokio::time::timeout(CROWD_STAYS, Raw::connect(&machine, PUBLIC_PORT));
+                let stay = tokio::time::timeout(CROWD_DURATION, Raw::connect(&machine, PUBLIC_PORT));
                 let raw = stay.await.ok().flatten();
                 tokio::time::sleep(until.saturating_sub(now())).await;
                 drop(raw);
             });
         }
-        tokio::time::sleep(CROWD_STAYS / 2).await;
-        self.answered_at_once(machine, key, "while a crowd is silent").await?;
+        tokio::time::sleep(CROWD_DURATION / 2).await;
+        self.expect_prompt_response(machine, key, "while a crowd is silent").await?;
         while crowd.join_next().await.is_some() {}
-        self.answered_at_once(machine, key, "after the crowd had gone").await
+        self.expect_prompt_response(machine, key, "after the crowd had gone").await
     }
 
-    async fn answered_at_once(&self, machine: &Machine, key: &str, when: &str) -> Option<()> {
-        // A process that is only starting accepts nobody yet.
+    async fn expect_prompt_response(&self, machine: &Machine, key: &str, when: &str) -> Option<()> {
+        // A process that is still starting accepts no connections.
         machine.held()?;
-        let asked = now();
+        let start = now();
         let crowds =
-            self.crowds.lock().iter().filter(|(at, until)| *at == machine.province && *until + SLACK >= asked).count();
-        let bound = NEW_CALLER_MAX * crowds.max(1) as u32;
+            self.crowds.lock().iter().filter(|(at, until)| *at == machine.province && *until + SLACK >= start).count();
+        let limit = NEW_CALLER_MAX * crowds.max(1) as u32;
         let mut raw = Raw::connect(machine, PUBLIC_PORT).await?;
         raw.write(HEALTH).await;
         let reply = raw.reply(SLACK).await;
-        let right = reply.is_some_and(|reply| reply.status == 200) && now().saturating_sub(asked) <= bound;
-        let what = format!("no answer within {} ms {when}", ms(bound));
-        self.expect(&raw, "silent connections make room", key, right, &what)
+        let holds = reply.is_some_and(|reply| reply.status == 200) && now().saturating_sub(start) <= limit;
+        let what = format!("no answer within {} ms {when}", ms(limit));
+        self.expect(&raw, "silent connections make room", key, holds, &what)
     }
 
-    /// More requests at once than are worked on: the rest is refused at once, and nothing was done.
+    /// Sends more requests than the in-flight limit. The excess must be rejected at once and not applied.
     async fn flood(&self, machine: &Machine, key: &str) -> Option<()> {
         let stalled_until = now() + Duration::from_millis(*self.caller.random.pick(&FLOOD_STALLS_MS));
         self.caller.scene.trouble(stalled_until);
@@ -373,36 +373,37 @@ impl Rude {
             let (head, body) = self.purchase(&machine, &key);
             flood.spawn(async move {
                 let mut raw = Raw::connect(&machine, PUBLIC_PORT).await;
-                let begun = now();
+                let start = now();
                 let mut reply = None;
                 if let Some(raw) = &mut raw {
                     raw.write(&[head, body].concat()).await;
-                    reply = raw.reply(ANSWER_MAX).await;
+                    reply = raw.reply(RESPONSE_TIME_MAX).await;
                 }
                 let served = raw.as_ref().is_some_and(Raw::is_served);
-                // Whoever had to wait for a connection comes when the flood is over.
-                let in_time = raw.is_some() && begun + SLACK * 2 < stalled_until;
-                let at_once = now().saturating_sub(begun) <= SLACK;
-                (number, key, Came { sent: raw.is_some(), served, in_time, at_once }, reply)
+                // A request that had to wait for a connection may arrive after the stall.
+                let in_time = raw.is_some() && start + SLACK * 2 < stalled_until;
+                let at_once = now().saturating_sub(start) <= SLACK;
+                (number, key, FloodResult { sent: raw.is_some(), served, in_time, at_once }, reply)
             });
         }
         let mut ended = Vec::new();
         while let Some(Ok(one)) = flood.join_next().await {
             ended.push(one);
         }
-        // Whoever ends first is not who began first.
+        // Restore the order in which the requests started.
         ended.sort_by_key(|one| one.0);
-        let served = ended.iter().all(|(_, _, came, _)| came.served);
-        let offered = ended.iter().filter(|(_, _, came, _)| came.in_time).count();
+        let served = ended.iter().all(|(_, _, result, _)| result.served);
+        let offered = ended.iter().filter(|(_, _, result, _)| result.in_time).count();
         let status = |reply: &Option<Response>| reply.as_ref().map(|reply| reply.status);
         let refused = |reply| matches!(status(reply), Some(429 | 503));
-        let refused = ended.iter().filter(|(_, _, came, reply)| came.in_time && came.at_once && refused(reply)).count();
-        for (number, key, _, reply) in ended.into_iter().filter(|(_, _, came, _)| came.sent) {
+        let refused =
+            ended.iter().filter(|(_, _, result, reply)| result.in_time && result.at_once && refused(reply)).count();
+        for (number, key, _, reply) in ended.into_iter().filter(|(_, _, result, _)| result.sent) {
             if number % 4 == 0 {
-                let noted = [self.note(&key, machine, reply, Later::Asked)];
-                self.settle_as(machine, &key, &noted).await;
+                let orders = [self.record(&key, machine, reply, Retry::Later)];
+                self.settle_as(machine, &key, &orders).await;
             } else {
-                self.note(&key, machine, reply, Later::NeverAsked);
+                self.record(&key, machine, reply, Retry::Never);
             }
         }
         if !served {
@@ -416,8 +417,8 @@ impl Rude {
         Some(())
     }
 
-    /// A province that gives another one little time: told *unknown* when it is over, and the same
-    /// message again does it once.
+    /// Sends an inter-province request with a short deadline. Its outcome must be reported as unknown when the deadline
+    /// expires, and retries must succeed.
     async fn deadline(&self, machine: &Machine, key: &str) -> Option<()> {
         let mut raw = Raw::connect(machine, PEER_PORT).await?;
         let others = self.machines.iter().map(|machine| machine.province);
@@ -433,28 +434,28 @@ impl Rude {
         let given = Duration::from_millis(self.caller.random.between(50, 600));
         self.caller.scene.trouble(now() + STALL);
         machine.stall(now() + STALL);
-        let begun = now();
+        let start = now();
         let (head, body) = change(&path, key, &format!("{DEADLINE_HEADER}: {}\r\n", given.as_millis()), &message);
         raw.write(&[head, body].concat()).await;
-        let reply = raw.reply(ANSWER_MAX).await;
-        let took = now().saturating_sub(begun);
-        let told = reply.as_ref().map(|reply| (reply.status, reply.body["code"].as_str().map(str::to_owned)));
-        let right = told == Some((504, Some("outcome_unknown".to_owned())))
+        let reply = raw.reply(RESPONSE_TIME_MAX).await;
+        let took = now().saturating_sub(start);
+        let response = reply.as_ref().map(|reply| (reply.status, reply.body["code"].as_str().map(str::to_owned)));
+        let holds = response == Some((504, Some("outcome_unknown".to_owned())))
             && reply.is_some_and(|reply| reply.header(NOT_DONE_HEADER).is_none())
             && took >= given
             && took <= given + SLACK;
-        // Only who was not let in at all may be told that nothing was done.
-        let busy = told.as_ref().is_some_and(|(status, _)| *status == 503) && took <= SLACK;
-        let what = format!("given {} ms, answered {told:?} after {} ms", given.as_millis(), ms(took));
-        self.expect(&raw, "deadlines between provinces", key, right || busy, &what)?;
+        // Only a request that was never admitted may be reported as not applied.
+        let busy = response.as_ref().is_some_and(|(status, _)| *status == 503) && took <= SLACK;
+        let what = format!("given {} ms, answered {response:?} after {} ms", given.as_millis(), ms(took));
+        self.expect(&raw, "deadlines between provinces", key, holds || busy, &what)?;
         for _ in 0..2 {
             let (head, body) = change(&path, key, "", &message);
             raw.write(&[head, body].concat()).await;
-            let reply = raw.reply(ANSWER_MAX).await;
+            let reply = raw.reply(RESPONSE_TIME_MAX).await;
             let kind = reply.as_ref().map(|reply| (reply.status, reply.body["result"]["kind"].clone()));
             let open = matches!(kind, None | Some((429 | 503 | 504, _)));
-            let right = kind == Some((200, Value::from("done")));
-            self.expect(&raw, "deadlines between provinces", key, right || open, &format!("asked again: {kind:?}"))?;
+            let holds = kind == Some((200, Value::from("done")));
+            self.expect(&raw, "deadlines between provinces", key, holds || open, &format!("asked again: {kind:?}"))?;
         }
         Some(())
     }
@@ -464,12 +465,12 @@ impl Rude {
         change("/v1/orders", key, "", &purchase(person, goods))
     }
 
-    /// Writes down what a raw answer to a purchase came to; returns the order it names.
-    fn note(&self, key: &str, machine: &Machine, reply: Option<Response>, later: Later) -> Option<String> {
+    /// Records the outcome of a raw purchase and returns its order id.
+    fn record(&self, key: &str, machine: &Machine, reply: Option<Response>, retry: Retry) -> Option<String> {
         let ended = match request_outcome::of(reply.ok_or(mpss_routing::http::NoReply::Unknown)) {
             Ok(RequestOutcome::Answer(reply)) => Ended::Answered(reply),
             Ok(RequestOutcome::Refused(_)) => Ended::Gone { unknown: false },
-            Ok(RequestOutcome::Unknown) => Ended::Gone { unknown: later == Later::NeverAsked },
+            Ok(RequestOutcome::Unknown) => Ended::Gone { unknown: retry == Retry::Never },
             Err(what) => {
                 self.caller.scene.violated("one fate", format!("{key}: {what}"));
                 return None;
@@ -478,12 +479,12 @@ impl Rude {
         note_order(ended, &self.selves[&machine.province].0, &self.book)
     }
 
-    /// Asks for the same purchase until it is answered: whatever happened before, it is done once.
+    /// Retries a purchase until it has a final response.
     async fn settle(&self, machine: &Machine, key: &str) {
         self.settle_as(machine, key, &[]).await;
     }
 
-    /// The same, where answers have named an order before.
+    /// Like `settle`, and checks that the order is the one that earlier responses named.
     async fn settle_as(&self, machine: &Machine, key: &str, before: &[Option<String>]) {
         let (person, goods) = &self.selves[&machine.province];
         let body = purchase(person, goods);
@@ -494,41 +495,41 @@ impl Rude {
         }
     }
 
-    /// A few whole periods of looking, and a wait that ends well inside the one after them.
+    /// Returns a random number of header timeouts, and a wait that ends well inside the following one.
     fn some_periods(&self) -> (u32, Duration) {
         let periods = u32::try_from(self.caller.random.below(3)).unwrap_or(0);
         let into = self.caller.random.between(100, ms(HEADER_DEADLINE) - 100);
         (periods, HEADER_DEADLINE * periods + Duration::from_millis(into))
     }
 
-    /// How long a silent connection may have had to make room, when a crowd may have taken every place since `before`.
-    fn made_room(&self, before: Option<Calm>, silent: Duration) -> Option<Duration> {
+    /// Returns `silent` if a crowd may have caused an eviction since `before`, otherwise `None`.
+    fn evictable(&self, before: Option<Calm>, silent: Duration) -> Option<Duration> {
         let was_calm = before.is_some_and(|calm| self.caller.scene.still(calm));
         (!was_calm).then_some(silent)
     }
 
-    /// Cut when expected; earlier only while it could make room.
-    fn cut_at(
+    /// Checks that the connection was closed at `expected`, or earlier only if it may have been evicted.
+    fn expect_closed_at(
         &self,
         raw: &Raw,
         key: &str,
         closed: Option<Duration>,
         expected: Duration,
-        made_room: Option<Duration>,
+        evictable: Option<Duration>,
     ) -> Option<()> {
-        let made_room = |closed: Duration| made_room.is_some_and(|until| closed <= until + SLACK);
-        let not_early = |closed: Duration| closed + SLACK >= expected || made_room(closed);
-        let right = closed.is_some_and(|closed| not_early(closed) && closed <= expected + SLACK);
+        let evictable = |closed: Duration| evictable.is_some_and(|until| closed <= until + SLACK);
+        let not_early = |closed: Duration| closed + SLACK >= expected || evictable(closed);
+        let holds = closed.is_some_and(|closed| not_early(closed) && closed <= expected + SLACK);
         let what = format!("cut after {:?} ms, not {} ms", closed.map(ms), ms(expected));
-        self.expect(raw, "slow callers are cut", key, right, &what)
+        self.expect(raw, "slow callers are cut", key, holds, &what)
     }
 
-    /// Nothing is expected of a process that has gone meanwhile.
-    fn expect(&self, raw: &Raw, property: &str, key: &str, right: bool, what: &str) -> Option<()> {
+    /// Reports a violation unless `holds`. Returns `None` without checking if the process has exited.
+    fn expect(&self, raw: &Raw, property: &str, key: &str, holds: bool, what: &str) -> Option<()> {
         if !raw.is_served() {
             return None;
         }
-        if !right {
+        if !holds {
             self.caller.scene.violated(property, format!("{key}: {what}"));
         }
         Some(())

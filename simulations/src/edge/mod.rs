@@ -1,17 +1,16 @@
-//! The HTTP edge from one seed: the product's own doors and nodes behind simulated TCP, in virtual
-//! time, with callers as they should and as they should not be.
+//! Deterministic simulation of the HTTP layer: production listeners and nodes behind simulated TCP, with well-behaved
+//! and misbehaving clients.
 //!
 //! ```text
-//!  callers ─┐  hyper                       serve ─▶ guard ─▶ router ─▶ node      hyper
-//!           ├──────── turmoil's TCP ──────▶ one host for each province ────────── turmoil's TCP ──▶ other provinces
-//!  rude ────┘  raw        ▲                           ▲                                ▲
-//!                         └── cut, held, late, broken ┴── crashed, stopped, stalled ───┘
+//!  clients ─────┐  hyper                     serve ─▶ guard ─▶ router ─▶ node    hyper
+//!               ├─────── turmoil's TCP ─────▶ one host for each province ─────── turmoil's TCP ─▶ other provinces
+//!  misbehaving ─┘  raw       ▲                           ▲                             ▲
+//!                            └── cut, held, late, broken ┴── crashed, stopped, stalled ┘
 //! ```
 //!
-//! The country in virtual time (`run`) brings requests to a node's services itself; here every byte
-//! goes through hyper and a connection, so that time-outs, lost connections and bounds are the subject.
-//! Each host has a runtime of its own: a crash ends every task there is. One run belongs to one
-//! process; the same program and the same seed give the same trace.
+//! `mpss-sim run` calls a node's routers directly. Here every byte passes through hyper and a connection, to test
+//! timeouts, lost connections and limits. Each host has its own runtime, so a crash ends all its tasks. A process
+//! performs one run; the same binary and seed yield the same trace.
 
 pub mod callers;
 pub mod clock;
@@ -48,65 +47,65 @@ use misbehaving_clients::Rude;
 use scene::Scene;
 
 /// Hosts of well-behaved clients.
-const STREETS: [&str; 2] = ["street-1", "street-2"];
+const CLIENT_HOSTS: [&str; 2] = ["street-1", "street-2"];
 /// Host of misbehaving clients.
-const RUDE_HOST: &str = "rude";
-/// Host that sets the scene up.
-const FOUNDER_HOST: &str = "founder";
-/// Misbehaving clients at once.
-const RUDE_CALLERS: u64 = 6;
-/// Subscribers of each province who behave.
-const PEOPLE: usize = 5;
+const MISBEHAVING_HOST: &str = "rude";
+/// Host that creates the test data.
+const SETUP_HOST: &str = "founder";
+/// Number of concurrent misbehaving clients.
+const MISBEHAVING_CLIENTS: u64 = 6;
+/// Number of well-behaved subscribers per province.
+const SUBSCRIBERS: usize = 5;
 /// Polling interval for active faults.
-const LOOK: Duration = Duration::from_millis(250);
-/// How long everything may take until it is ready, and until it is quiet again.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// Timeouts for startup, and for open work to finish after the workload.
 const READY_MAX: Duration = Duration::from_secs(60);
 const QUIET_MAX: Duration = Duration::from_secs(120);
-/// How long connections that nobody uses may stay: an idle time, and the looks around it.
+/// Timeout for unused connections to close: the idle timeout plus the listener's check intervals.
 const EMPTY_MAX: Duration = Duration::from_secs(IDLE_MAX.as_secs() + 3 * HEADER_DEADLINE.as_secs());
-/// A run that is not over then has gone wrong.
+/// Maximum virtual duration of a run.
 const RUN_MAX: Duration = Duration::from_secs(3_600);
 
-/// Plan of an edge run.
+/// Parameters of a run.
 #[derive(Debug, Clone)]
 pub struct EdgePlan {
-    /// Everything by chance comes from it.
+    /// Seed of all randomness.
     pub seed: u64,
-    /// Virtual time people live, in seconds.
+    /// Virtual duration of the workload, in seconds.
     pub seconds: u64,
-    /// Nothing goes wrong, and nobody is rude.
+    /// If `true`, there are no faults and no misbehaving clients.
     pub calm: bool,
-    /// Print what happens as it happens.
+    /// If `true`, prints events as they occur.
     pub echo: bool,
 }
 
-/// Report of an edge run.
+/// Result of a run.
 #[derive(Debug, Clone)]
 pub struct EdgeReport {
-    /// What was not as it must be: property and what.
+    /// Violations: the property and a description.
     pub violations: Vec<(String, String)>,
-    /// Hash over everything that happened, and how much it was.
+    /// Hash and number of all events.
     pub trace: (u128, u64),
     /// Virtual time, in milliseconds.
     pub virtual_ms: u64,
     /// Event counters.
     pub counts: BTreeMap<&'static str, u64>,
-    /// The last that happened, when something was wrong.
+    /// The last events; empty unless there is a violation.
     pub last: Vec<String>,
 }
 
 /// Products and subscribers set up for the other hosts.
 #[derive(Default)]
-struct Founded {
+struct Fixtures {
     people: Vec<Person>,
     goods: Vec<Goods>,
     selves: BTreeMap<ProvinceId, (Person, Goods)>,
 }
 
-/// Runs a plan to its end.
+/// Runs a plan to completion.
 ///
 /// # Panics
-/// When the run can not be set up: that says nothing about the product.
+/// Panics if the simulation cannot be set up, which says nothing about the product.
 #[must_use]
 pub fn run(plan: &EdgePlan) -> EdgeReport {
     let random = SeededRandom::new(plan.seed);
@@ -130,7 +129,7 @@ pub fn run(plan: &EdgePlan) -> EdgeReport {
         let (machine, provinces, sps, smsc) = (machine.clone(), provinces.clone(), sps.clone(), smsc.clone());
         sim.host(machine.name.clone(), move || machine.clone().run(provinces.clone(), sps.clone(), smsc.clone()));
     }
-    if let Err((property, what)) = play(plan, &mut sim, &scene, &machines) {
+    if let Err((property, what)) = simulate(plan, &mut sim, &scene, &machines) {
         scene.violated(&property, what);
     }
     let violations = scene.violations();
@@ -145,41 +144,41 @@ pub fn run(plan: &EdgePlan) -> EdgeReport {
 
 type Violation = (String, String);
 
-/// The run itself went on without the product's fault, or did not.
-fn stepped(result: turmoil::Result<bool>) -> Result<(), Violation> {
+/// Converts the failure of a host into a violation.
+fn check_step(result: turmoil::Result<bool>) -> Result<(), Violation> {
     result.map(|_| ()).map_err(|error| ("start".to_owned(), error.to_string()))
 }
 
-fn play(plan: &EdgePlan, sim: &mut Sim<'_>, scene: &Scene, machines: &[Machine]) -> Result<(), Violation> {
+fn simulate(plan: &EdgePlan, sim: &mut Sim<'_>, scene: &Scene, machines: &[Machine]) -> Result<(), Violation> {
     let book = Book::default();
-    let founded = found(sim, scene, machines, &book)?;
+    let fixtures = set_up(sim, scene, machines, &book)?;
     let begin = sim.elapsed();
-    scene.tell(begin, &format!("{} people, {} products", founded.people.len(), founded.goods.len()));
+    scene.tell(begin, &format!("{} people, {} products", fixtures.people.len(), fixtures.goods.len()));
     scene.begin(begin + Duration::from_secs(plan.seconds));
     let ended = Arc::new(Mutex::new(0));
-    let streets: Vec<String> = STREETS.iter().map(|session| (*session).to_owned()).collect();
-    for (number, session) in streets.iter().enumerate() {
-        populate(sim, scene, &founded, &book, number, session, &ended);
+    let client_hosts: Vec<String> = CLIENT_HOSTS.iter().map(|host| (*host).to_owned()).collect();
+    for (number, host) in client_hosts.iter().enumerate() {
+        start_clients(sim, scene, &fixtures, &book, number, host, &ended);
     }
-    let mut faults = Faults::new(scene.clone(), machines.to_vec(), &streets);
-    let mut hosts = streets.len();
+    let mut faults = Faults::new(scene.clone(), machines.to_vec(), &client_hosts);
+    let mut hosts = client_hosts.len();
     if !plan.calm {
         hosts += 1;
-        annoy(sim, scene, machines, &founded, &book, &ended);
-        faults.steady(sim, RUDE_HOST);
+        start_misbehaving_clients(sim, scene, machines, &fixtures, &book, &ended);
+        faults.steady(sim, MISBEHAVING_HOST);
     }
     let until = begin + Duration::from_secs(plan.seconds);
-    let (mut full, mut next_look, mut fair) = (BTreeSet::new(), begin, plan.calm);
+    let (mut full, mut next_poll, mut fair) = (BTreeSet::new(), begin, plan.calm);
     while *ended.lock() < hosts || !faults.are_over() {
-        stepped(sim.step())?;
+        check_step(sim.step())?;
         oracle::bounds(machines, &mut full, scene);
         faults.end_due(sim);
         if sim.elapsed() >= until && !fair {
             faults.fair(sim);
             fair = true;
         }
-        if !fair && sim.elapsed() >= next_look {
-            next_look += LOOK;
+        if !fair && sim.elapsed() >= next_poll {
+            next_poll += POLL_INTERVAL;
             faults.look(sim, sim.elapsed() - begin);
         }
     }
@@ -192,104 +191,109 @@ fn play(plan: &EdgePlan, sim: &mut Sim<'_>, scene: &Scene, machines: &[Machine])
     Ok(())
 }
 
-/// Steps until nothing is left to be waited for.
-fn wait(sim: &mut Sim<'_>, bound: Duration, property: &str, left: impl Fn() -> Vec<String>) -> Result<(), Violation> {
-    let until = sim.elapsed() + bound;
+/// Steps the simulation until `remaining` returns nothing. A timeout violates `property`.
+fn wait(
+    sim: &mut Sim<'_>,
+    timeout: Duration,
+    property: &str,
+    remaining: impl Fn() -> Vec<String>,
+) -> Result<(), Violation> {
+    let until = sim.elapsed() + timeout;
     while sim.elapsed() < until {
-        for _ in 0..LOOK.as_millis() {
-            stepped(sim.step())?;
+        for _ in 0..POLL_INTERVAL.as_millis() {
+            check_step(sim.step())?;
         }
-        if left().is_empty() {
+        if remaining().is_empty() {
             return Ok(());
         }
     }
-    Err((property.to_owned(), left().join("; ")))
+    Err((property.to_owned(), remaining().join("; ")))
 }
 
-/// Waits for all provinces, and sets the scene through their doors.
-fn found(sim: &mut Sim<'_>, scene: &Scene, machines: &[Machine], book: &Book) -> Result<Founded, Violation> {
-    let founding = || {
-        let founds = |machine: &&Machine| machine.read(|state| state.plan().epoch > 0) != Some(true);
-        machines.iter().filter(founds).map(|machine| format!("{} has no number plan", machine.name)).collect()
+/// Waits for all provinces to start, then creates products and subscribers through their API.
+fn set_up(sim: &mut Sim<'_>, scene: &Scene, machines: &[Machine], book: &Book) -> Result<Fixtures, Violation> {
+    let starting = || {
+        let is_starting = |machine: &&Machine| machine.read(|state| state.plan().epoch > 0) != Some(true);
+        machines.iter().filter(is_starting).map(|machine| format!("{} has no number plan", machine.name)).collect()
     };
-    wait(sim, READY_MAX, "ready", founding)?;
-    let founded = Arc::new(Mutex::new(None));
-    let (scene, book, done) = (scene.clone(), book.clone(), founded.clone());
+    wait(sim, READY_MAX, "ready", starting)?;
+    let fixtures = Arc::new(Mutex::new(None));
+    let (scene, book, done) = (scene.clone(), book.clone(), fixtures.clone());
     let provinces: Vec<_> = machines.iter().map(|machine| machine.province).collect();
-    sim.client(FOUNDER_HOST, async move {
+    sim.client(SETUP_HOST, async move {
         let random = scene.random.named("founder");
         let caller = Caller { http: Http::new(scene.clone()), scene, random };
-        let mut founded = Founded::default();
+        let mut fixtures = Fixtures::default();
         let numbers = national_plan();
         for province in provinces {
             if province.is_national() {
-                founded.goods.push(caller.set_out(province, "national").await?);
+                fixtures.goods.push(caller.set_out(province, "national").await?);
                 continue;
             }
             let local = caller.set_out(province, "local").await?;
-            founded.goods.extend([local.clone(), caller.set_out(province, "roaming").await?]);
+            fixtures.goods.extend([local.clone(), caller.set_out(province, "roaming").await?]);
             let mut subscribers = subscribers_of(&numbers, province);
-            for msisdn in subscribers.by_ref().take(PEOPLE) {
-                founded.people.push(caller.move_in(province, &msisdn.to_string(), &book).await?);
+            for msisdn in subscribers.by_ref().take(SUBSCRIBERS) {
+                fixtures.people.push(caller.move_in(province, &msisdn.to_string(), &book).await?);
             }
             let own = subscribers.next().ok_or("too few numbers")?;
-            founded.selves.insert(province, (caller.move_in(province, &own.to_string(), &book).await?, local));
+            fixtures.selves.insert(province, (caller.move_in(province, &own.to_string(), &book).await?, local));
         }
-        *done.lock() = Some(founded);
+        *done.lock() = Some(fixtures);
         Ok(())
     });
-    let waiting = || if founded.lock().is_none() { vec!["the scene is not set".to_owned()] } else { Vec::new() };
+    let waiting = || if fixtures.lock().is_none() { vec!["the scene is not set".to_owned()] } else { Vec::new() };
     wait(sim, READY_MAX, "ready", waiting)?;
-    let founded = founded.lock().take();
-    founded.ok_or_else(|| ("ready".to_owned(), "the scene is not set".to_owned()))
+    let fixtures = fixtures.lock().take();
+    fixtures.ok_or_else(|| ("ready".to_owned(), "the scene is not set".to_owned()))
 }
 
-/// Lets people live in a street.
-fn populate(
+/// Starts the well-behaved clients of one host.
+fn start_clients(
     sim: &mut Sim<'_>,
     scene: &Scene,
-    founded: &Founded,
+    fixtures: &Fixtures,
     book: &Book,
     number: usize,
-    session: &str,
+    host: &str,
     ended: &Arc<Mutex<usize>>,
 ) {
-    let everybody = Arc::new(founded.people.clone());
-    let goods = Arc::new(founded.goods.clone());
+    let subscribers = Arc::new(fixtures.people.clone());
+    let goods = Arc::new(fixtures.goods.clone());
     let (scene, book, ended) = (scene.clone(), book.clone(), ended.clone());
-    sim.client(session, async move {
+    sim.client(host, async move {
         let http = Http::new(scene.clone());
-        let mine = everybody.iter().enumerate().filter(|(at, _)| at % STREETS.len() == number);
-        let lives: Vec<_> = mine
+        let mine = subscribers.iter().enumerate().filter(|(at, _)| at % CLIENT_HOSTS.len() == number);
+        let tasks: Vec<_> = mine
             .map(|(_, person)| {
                 let random = scene.random.named(&person.msisdn);
                 let caller = Caller { http: http.clone(), scene: scene.clone(), random };
-                tokio::spawn(caller.live(person.clone(), everybody.clone(), goods.clone(), book.clone()))
+                tokio::spawn(caller.live(person.clone(), subscribers.clone(), goods.clone(), book.clone()))
             })
             .collect();
-        for life in lives {
-            life.await?;
+        for task in tasks {
+            task.await?;
         }
         drop(http);
         leave(&ended).await
     });
 }
 
-/// Lets some be rude.
-fn annoy(
+/// Starts the misbehaving clients.
+fn start_misbehaving_clients(
     sim: &mut Sim<'_>,
     scene: &Scene,
     machines: &[Machine],
-    founded: &Founded,
+    fixtures: &Fixtures,
     book: &Book,
     ended: &Arc<Mutex<usize>>,
 ) {
     let machines: Vec<_> = machines.iter().filter(|machine| !machine.province.is_national()).cloned().collect();
-    let (scene, selves, book, ended) = (scene.clone(), founded.selves.clone(), book.clone(), ended.clone());
-    sim.client(RUDE_HOST, async move {
+    let (scene, selves, book, ended) = (scene.clone(), fixtures.selves.clone(), book.clone(), ended.clone());
+    sim.client(MISBEHAVING_HOST, async move {
         let http = Http::new(scene.clone());
         let crowds = Arc::default();
-        let lives: Vec<_> = (0..RUDE_CALLERS)
+        let tasks: Vec<_> = (0..MISBEHAVING_CLIENTS)
             .map(|number| {
                 let random = scene.random.named(&format!("rude {number}"));
                 let caller = Caller { http: http.clone(), scene: scene.clone(), random };
@@ -297,15 +301,15 @@ fn annoy(
                 tokio::spawn(Rude { caller, machines, selves, book, crowds: Arc::clone(&crowds) }.live(number))
             })
             .collect();
-        for life in lives {
-            life.await?;
+        for task in tasks {
+            task.await?;
         }
         drop(http);
         leave(&ended).await
     });
 }
 
-/// A host stands still when its software ends, and would never close what it has open.
+/// Waits for connections to close. A finished host is no longer stepped, so it would never close them.
 async fn leave(ended: &Mutex<usize>) -> turmoil::Result {
     tokio::time::sleep(Duration::from_secs(1)).await;
     *ended.lock() += 1;

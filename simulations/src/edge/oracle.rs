@@ -1,5 +1,4 @@
-//! Invariants checked at the end, once faults are over and everybody was answered: in every province's state, and at
-//! its listeners.
+//! Invariants of the provinces' states and listeners. Most are checked after all faults and requests have ended.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +9,7 @@ use super::machine::{CONNECTIONS_MAX, IN_FLIGHT_MAX, Machine};
 use super::scene::Scene;
 use crate::oracle::{clearing, finality};
 
-/// Orders, transfers and effects that are not at their end.
+/// Describes the unfinished orders, transfers and effects.
 #[must_use]
 pub fn open(machines: &[Machine]) -> Vec<String> {
     let open = |machine: &Machine| {
@@ -20,7 +19,7 @@ pub fn open(machines: &[Machine]) -> Vec<String> {
     machines.iter().flat_map(open).collect()
 }
 
-/// What is held at the doors although everybody has gone.
+/// Describes the connections and requests that listeners still hold.
 #[must_use]
 pub fn leaked(machines: &[Machine]) -> Vec<String> {
     let held = machines.iter().filter_map(|machine| Some((&machine.name, machine.held()?)));
@@ -29,7 +28,7 @@ pub fn leaked(machines: &[Machine]) -> Vec<String> {
         .collect()
 }
 
-/// Looks at the bounds of the doors, in every step.
+/// Checks the listeners' limits. Called at every step.
 pub fn bounds(machines: &[Machine], full: &mut BTreeSet<ProvinceId>, scene: &Scene) {
     for machine in machines {
         let Some(held) = machine.held() else { continue };
@@ -47,11 +46,11 @@ pub fn bounds(machines: &[Machine], full: &mut BTreeSet<ProvinceId>, scene: &Sce
     }
 }
 
-/// Checks money and orders against what callers were told.
+/// Checks balances and orders against the responses that clients received.
 pub fn judge(machines: &[Machine], book: &Book, scene: &Scene) {
-    let country = Country::look(machines);
+    let country = Country::collect_from(machines);
     country.one_effect(book, scene);
-    country.nothing_half_done(scene);
+    country.atomicity(scene);
     country.wallets(book, scene);
     let provinces: Vec<_> = machines.iter().map(|machine| machine.province).collect();
     let machine_of = |province| machines.iter().find(|machine| machine.province == province);
@@ -63,11 +62,11 @@ pub fn judge(machines: &[Machine], book: &Book, scene: &Scene) {
     }
 }
 
-/// The states of all provinces, as far as the oracle needs them.
+/// The parts of all provinces' states that the checks need.
 #[derive(Default)]
 struct Country {
     orders: BTreeMap<OrderId, (Msisdn, OrderStatus, Money)>,
-    /// By order: what was taken for it, once for each payment that stands.
+    /// Payer and net amount of each captured payment, by order.
     paid: BTreeMap<OrderId, Vec<(Msisdn, Money)>>,
     transfers: BTreeMap<String, (Msisdn, Msisdn, Money, bool)>,
     wallets: BTreeMap<Msisdn, Money>,
@@ -75,11 +74,11 @@ struct Country {
 }
 
 impl Country {
-    fn look(machines: &[Machine]) -> Self {
+    fn collect_from(machines: &[Machine]) -> Self {
         let mut country = Self::default();
         for machine in machines {
-            let looked = machine.read(|state| country.read(machine.province, state));
-            if looked.is_none() {
+            let result = machine.read(|state| country.read(machine.province, state));
+            if result.is_none() {
                 country.unbalanced.push(format!("{} is down", machine.name));
             }
         }
@@ -91,8 +90,8 @@ impl Country {
             self.orders.insert(order.id, (order.msisdn, order.status, order.amount - order.refunded));
         }
         for payment in state.payments() {
-            let stands = matches!(payment.status, PaymentStatus::Captured | PaymentStatus::PartlyRefunded);
-            if let (true, Some(order), Some(msisdn)) = (stands, payment.order, payment.msisdn) {
+            let is_captured = matches!(payment.status, PaymentStatus::Captured | PaymentStatus::PartlyRefunded);
+            if let (true, Some(order), Some(msisdn)) = (is_captured, payment.order, payment.msisdn) {
                 self.paid.entry(order).or_default().push((msisdn, payment.amount - payment.refunded));
             }
         }
@@ -109,22 +108,21 @@ impl Country {
         }
     }
 
-    /// Everything that was answered is there, and what is there was answered, or may have been done
-    /// for somebody who has gone.
+    /// Checks that every reported order and transfer exists, and that all others are explained by unknown outcomes.
     fn one_effect(&self, book: &Book, scene: &Scene) {
-        for (msisdn, (_, knows)) in &*book.lock() {
+        for (msisdn, (_, outcomes)) in &*book.lock() {
             let mine = self.orders.iter().filter(|(_, (buyer, ..))| buyer.to_string() == *msisdn);
             let mine: BTreeSet<String> = mine.map(|(id, _)| id.to_string()).collect();
             let sent = self.transfers.iter().filter(|(_, (payer, ..))| payer.to_string() == *msisdn);
             let sent: BTreeSet<String> = sent.map(|(id, _)| id.clone()).collect();
-            for (what, there, told, open) in [
-                ("orders", &mine, &knows.orders, knows.orders_open),
-                ("transfers", &sent, &knows.transfers, knows.transfers_open),
+            for (what, actual, reported, open) in [
+                ("orders", &mine, &outcomes.orders, outcomes.orders_open),
+                ("transfers", &sent, &outcomes.transfers, outcomes.transfers_open),
             ] {
-                for lost in told.difference(there) {
+                for lost in reported.difference(actual) {
                     scene.violated("one effect", format!("{msisdn}: {lost} was answered and is not there"));
                 }
-                let more: Vec<_> = there.difference(told).collect();
+                let more: Vec<_> = actual.difference(reported).collect();
                 if more.len() > open {
                     let what = format!("{msisdn}: {what} nobody was told of, with {open} outcomes open: {more:?}");
                     scene.violated("one effect", what);
@@ -133,15 +131,15 @@ impl Country {
         }
     }
 
-    /// An order that was delivered was paid once; one that was declined or reversed was not.
-    fn nothing_half_done(&self, scene: &Scene) {
+    /// Checks that a delivered order was paid once and any other was not paid.
+    fn atomicity(&self, scene: &Scene) {
         for (id, (msisdn, status, amount)) in &self.orders {
             let paid = self.paid.get(id).map(Vec::as_slice).unwrap_or_default();
-            let right = match status {
+            let holds = match status {
                 OrderStatus::Delivered | OrderStatus::PartlyRefunded => paid == [(*msisdn, *amount)],
                 _ => paid.is_empty(),
             };
-            if !right {
+            if !holds {
                 scene.violated("nothing half done", format!("order {id} is {}, paid {paid:?}", status.name()));
             }
         }
@@ -150,7 +148,7 @@ impl Country {
         }
     }
 
-    /// A wallet holds what was paid in, less what was bought and sent, and what was received.
+    /// Checks that each balance equals the opening balance minus purchases, plus net transfers.
     fn wallets(&self, book: &Book, scene: &Scene) {
         let mut expected: BTreeMap<Msisdn, Money> = BTreeMap::new();
         for msisdn in book.lock().keys().filter_map(|msisdn| msisdn.parse().ok()) {
@@ -169,9 +167,9 @@ impl Country {
             add(*payee, *amount);
         }
         for (msisdn, expected) in expected {
-            let there = self.wallets.get(&msisdn).copied();
-            if there != Some(expected) {
-                scene.violated("wallets", format!("{msisdn} has {there:?}, not {expected}"));
+            let actual = self.wallets.get(&msisdn).copied();
+            if actual != Some(expected) {
+                scene.violated("wallets", format!("{msisdn} has {actual:?}, not {expected}"));
             }
         }
     }

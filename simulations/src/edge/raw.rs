@@ -12,22 +12,22 @@ use turmoil::net::TcpStream;
 use super::clock::now;
 use super::machine::Machine;
 
-/// Timeout for being accepted.
+/// Connect timeout.
 const CONNECT_MAX: Duration = Duration::from_secs(15);
 
-/// The connection.
+/// A raw connection to a machine.
 #[derive(Debug)]
 pub struct Raw {
     stream: TcpStream,
     machine: Machine,
     changes: u64,
     read: Vec<u8>,
-    /// When it was accepted.
+    /// Time at which it was accepted.
     pub since: Duration,
 }
 
 impl Raw {
-    /// Connects, waiting for a place; nothing when the machine is off or too crowded.
+    /// Connects, or returns `None` if the machine is down or does not accept in time.
     pub async fn connect(machine: &Machine, port: u16) -> Option<Self> {
         let changes = machine.changes();
         let connected = TcpStream::connect((machine.name.as_str(), port));
@@ -36,22 +36,22 @@ impl Raw {
         raw.is_served().then_some(raw)
     }
 
-    /// True while the process that accepted it is still there: else anything may happen to it.
+    /// Returns `true` while the process that accepted the connection is running.
     #[must_use]
     pub fn is_served(&self) -> bool {
         self.machine.is_up() && self.machine.changes() == self.changes
     }
 
-    /// Writes; a connection that is gone says so when it is read.
+    /// Writes `bytes`. Errors are ignored, because the next read reports a closed connection.
     pub async fn write(&mut self, bytes: &[u8]) {
         let _ = self.stream.write_all(bytes).await;
     }
 
-    /// The next answer, within `limit`.
+    /// Returns the next response, or `None` if the connection closes or `limit` expires.
     pub async fn reply(&mut self, limit: Duration) -> Option<Response> {
         let read = async {
             loop {
-                if let Some((reply, length)) = whole_reply(&self.read) {
+                if let Some((reply, length)) = parse_response(&self.read) {
                     self.read.drain(..length);
                     return Some(reply);
                 }
@@ -63,8 +63,8 @@ impl Raw {
         tokio::time::timeout(limit, read).await.ok().flatten()
     }
 
-    /// Waits until the other side has closed, for `limit` at most; how long after it was accepted that
-    /// was. Writes `drip` every now and then meanwhile.
+    /// Waits up to `limit` for the server to close the connection, and returns its age at that time. Meanwhile writes
+    /// the bytes of `drip` at its interval.
     pub async fn closed(&mut self, limit: Duration, drip: Option<(&[u8], Duration)>) -> Option<Duration> {
         let until = now() + limit;
         let every = drip.map_or(limit, |(_, every)| every);
@@ -82,14 +82,14 @@ impl Raw {
         None
     }
 
-    /// Reads some more; 0 when there will be none.
+    /// Reads more bytes and returns their number; 0 if the connection is closed.
     async fn more(&mut self) -> usize {
         self.stream.read_buf(&mut self.read).await.unwrap_or(0)
     }
 }
 
-/// The first answer in `bytes`, when it is whole, and how long it is.
-fn whole_reply(bytes: &[u8]) -> Option<(Response, usize)> {
+/// Parses the first response in `bytes`, if it is complete, and returns it with its length.
+fn parse_response(bytes: &[u8]) -> Option<(Response, usize)> {
     let head = bytes.windows(4).position(|four| four == b"\r\n\r\n")? + 4;
     let text = String::from_utf8_lossy(&bytes[..head]).into_owned();
     let mut lines = text.split("\r\n");
@@ -102,13 +102,13 @@ fn whole_reply(bytes: &[u8]) -> Option<(Response, usize)> {
     Some((PeerReply { status, headers, body: Bytes::copy_from_slice(body) }.into(), head + length))
 }
 
-/// A change as it goes over the wire: the head, and the body it announces.
+/// Encodes a `POST` request as head and body. `extra_headers` are complete header lines.
 #[must_use]
-pub fn change(path: &str, key: &str, more: &str, body: &Value) -> (Vec<u8>, Vec<u8>) {
+pub fn change(path: &str, key: &str, extra_headers: &str, body: &Value) -> (Vec<u8>, Vec<u8>) {
     let body = body.to_string().into_bytes();
     let length = body.len();
     let head = format!(
-        "POST {path} HTTP/1.1\r\nhost: n\r\ncontent-type: application/json\r\nidempotency-key: {key}\r\n{more}content-length: {length}\r\n\r\n"
+        "POST {path} HTTP/1.1\r\nhost: n\r\ncontent-type: application/json\r\nidempotency-key: {key}\r\n{extra_headers}content-length: {length}\r\n\r\n"
     );
     (head.into_bytes(), body)
 }

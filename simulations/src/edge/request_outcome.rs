@@ -1,4 +1,4 @@
-//! Outcome of a request: exactly one of an answer, a refusal that says when to come again, or *unknown*.
+//! Classification of a response as exactly one of: final, not applied and retryable, or unknown.
 
 use mpss_api_types::Response;
 use mpss_routing::http::NoReply;
@@ -7,18 +7,18 @@ use mpss_routing::wire::NOT_DONE_HEADER;
 /// Outcome of one attempt.
 #[derive(Debug, Clone)]
 pub enum RequestOutcome {
-    /// Decided, for ever.
+    /// A final response.
     Answer(Response),
-    /// Surely not done; worth asking again after this many seconds.
+    /// Not applied; can be retried after this many seconds.
     Refused(u64),
-    /// Done or not.
+    /// May or may not have been applied.
     Unknown,
 }
 
-/// The fate that a reply tells.
+/// Classifies the result of an attempt.
 ///
 /// # Errors
-/// When it tells none, or two at once.
+/// Fails if the response fits no class, or more than one.
 pub fn of(reply: Result<Response, NoReply>) -> Result<RequestOutcome, String> {
     let reply = match reply {
         Ok(reply) => reply,
@@ -37,7 +37,7 @@ pub fn of(reply: Result<Response, NoReply>) -> Result<RequestOutcome, String> {
             Some(_) => wrong("does not say that nothing was done"),
             None => wrong("does not say when to come again"),
         },
-        // A body that did not come was never understood.
+        // An incomplete body is never processed.
         408 if code == "body_incomplete" => Ok(RequestOutcome::Refused(0)),
         504 if not_done => wrong("is unknown and says that it was not done"),
         504 if code == "outcome_unknown" => Ok(RequestOutcome::Unknown),

@@ -1,4 +1,4 @@
-//! State shared by all hosts of a run: the seed, the trace, the counts, and the network's condition.
+//! State shared by all hosts of a run: randomness, trace, counters and link conditions.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -12,66 +12,65 @@ use xxhash_rust::xxh3::Xxh3;
 use super::clock::ms;
 use crate::world::SeededRandom;
 
-/// Lines kept for whoever asks what led to a violation.
-const LINES_KEPT: usize = 300;
-/// How long after the last trouble callers must be answered as if there had been none: connections
-/// that lost something are given up, circuits close, the effect worker has come round.
-const GRACE: Duration = Duration::from_secs(4);
+/// Number of trace lines kept for the report of a violation.
+const TRACE_LINES_MAX: usize = 300;
+/// Recovery time after a fault, in which damaged connections time out, circuit breakers close and effects are retried.
+const RECOVERY_TIME: Duration = Duration::from_secs(4);
 
-/// The scene. Cheap to clone.
+/// Shared state of a run. Cheap to clone.
 #[derive(Clone)]
 pub struct Scene {
-    /// The source of everything by chance.
+    /// The root random generator.
     pub random: Arc<SeededRandom>,
     inner: Arc<Inner>,
 }
 
 struct Inner {
-    text: Mutex<Text>,
+    text: Mutex<TraceLog>,
     counts: Mutex<BTreeMap<&'static str, u64>>,
-    wrong: Mutex<Vec<(String, String)>>,
-    /// When people stop to begin new things; 0 while the scene is being set.
+    violations: Mutex<Vec<(String, String)>>,
+    /// End of the workload, in ms; 0 during setup.
     until_ms: AtomicU64,
-    /// Connections that break, in parts of a million.
+    /// Rate of broken connections, per million.
     breaks: AtomicU32,
-    /// How many troubles there were, and when the last of them ends.
-    troubles: AtomicU64,
-    trouble_until_ms: AtomicU64,
+    /// Number of faults so far, and the time at which the last one ends.
+    faults: AtomicU64,
+    fault_until_ms: AtomicU64,
     stormy: AtomicBool,
     echo: bool,
 }
 
-struct Text {
+struct TraceLog {
     hash: Xxh3,
     events: u64,
     last: Vec<String>,
 }
 
-/// A moment without trouble.
+/// Marker of a moment at which no fault was active.
 #[derive(Debug, Clone, Copy)]
 pub struct Calm {
-    troubles: u64,
+    faults: u64,
 }
 
 impl Scene {
-    /// A scene on which nothing has happened.
+    /// Creates the state of a new run.
     #[must_use]
     pub fn new(random: Arc<SeededRandom>, echo: bool) -> Self {
         let inner = Inner {
-            text: Mutex::new(Text { hash: Xxh3::new(), events: 0, last: Vec::new() }),
+            text: Mutex::new(TraceLog { hash: Xxh3::new(), events: 0, last: Vec::new() }),
             counts: Mutex::default(),
-            wrong: Mutex::default(),
+            violations: Mutex::default(),
             until_ms: AtomicU64::new(0),
             breaks: AtomicU32::new(0),
-            troubles: AtomicU64::new(0),
-            trouble_until_ms: AtomicU64::new(0),
+            faults: AtomicU64::new(0),
+            fault_until_ms: AtomicU64::new(0),
             stormy: AtomicBool::new(false),
             echo,
         };
         Self { random, inner: Arc::new(inner) }
     }
 
-    /// Writes down what happened now.
+    /// Adds an event to the trace.
     pub fn tell(&self, now: Duration, what: &str) {
         let mut line = String::new();
         let _ = write!(line, "{:>9} ms  {what}", ms(now));
@@ -81,103 +80,103 @@ impl Scene {
         if self.inner.echo {
             eprintln!("{line}");
         }
-        if text.last.len() == LINES_KEPT {
+        if text.last.len() == TRACE_LINES_MAX {
             text.last.remove(0);
         }
         text.last.push(line);
     }
 
-    /// Hash over everything that was told, and how much it was.
+    /// Returns the hash and the number of all events.
     #[must_use]
     pub fn trace(&self) -> (u128, u64) {
         let text = self.inner.text.lock();
         (text.hash.digest128(), text.events)
     }
 
-    /// The last that was told.
+    /// Returns the most recent events.
     #[must_use]
     pub fn last(&self) -> Vec<String> {
         self.inner.text.lock().last.clone()
     }
 
-    /// One more of these.
+    /// Increments a counter.
     pub fn count(&self, what: &'static str) {
         self.count_many(what, 1);
     }
 
-    /// This many more of these.
+    /// Adds `times` to a counter.
     pub fn count_many(&self, what: &'static str, times: u64) {
         *self.inner.counts.lock().entry(what).or_default() += times;
     }
 
-    /// All counts.
+    /// Returns all counters.
     #[must_use]
     pub fn counts(&self) -> BTreeMap<&'static str, u64> {
         self.inner.counts.lock().clone()
     }
 
-    /// Something is not as it must be.
+    /// Records a violation.
     pub fn violated(&self, property: &str, what: impl Into<String>) {
-        self.inner.wrong.lock().push((property.to_owned(), what.into()));
+        self.inner.violations.lock().push((property.to_owned(), what.into()));
     }
 
-    /// Everything that was not as it must be.
+    /// Returns all violations.
     #[must_use]
     pub fn violations(&self) -> Vec<(String, String)> {
-        self.inner.wrong.lock().clone()
+        self.inner.violations.lock().clone()
     }
 
-    /// The scene is set: people live until then.
+    /// Starts the workload, which lasts until `until`.
     pub fn begin(&self, until: Duration) {
         self.inner.until_ms.store(ms(until), Ordering::Relaxed);
     }
 
-    /// Until when people begin new things, once the scene is set.
+    /// Returns the end of the workload, or `None` during setup.
     #[must_use]
     pub fn until(&self) -> Option<Duration> {
         let until = self.inner.until_ms.load(Ordering::Relaxed);
         (until > 0).then(|| Duration::from_millis(until))
     }
 
-    /// Sets how many connections break.
+    /// Sets the rate of broken connections, per million.
     pub fn set_breaks(&self, parts: u32) {
         self.inner.breaks.store(parts, Ordering::Relaxed);
     }
 
-    /// Rate of broken connections, in parts of a million.
+    /// Returns the rate of broken connections, per million.
     #[must_use]
     pub fn breaks(&self) -> u32 {
         self.inner.breaks.load(Ordering::Relaxed)
     }
 
-    /// A storm begins or is over.
+    /// Starts or ends a storm.
     pub fn set_stormy(&self, stormy: bool) {
         self.inner.stormy.store(stormy, Ordering::Relaxed);
     }
 
-    /// True in a storm, when more may go wrong.
+    /// Returns `true` during a storm, the phase in which faults are injected.
     #[must_use]
     pub fn stormy(&self) -> bool {
         self.inner.stormy.load(Ordering::Relaxed)
     }
 
-    /// Something is going to be wrong until then: whoever asks meanwhile may have to ask again.
+    /// Records a fault that lasts until `until`, during which clients may have to retry.
     pub fn trouble(&self, until: Duration) {
-        self.inner.troubles.fetch_add(1, Ordering::Relaxed);
-        self.inner.trouble_until_ms.fetch_max(ms(until), Ordering::Relaxed);
+        self.inner.faults.fetch_add(1, Ordering::Relaxed);
+        self.inner.fault_until_ms.fetch_max(ms(until), Ordering::Relaxed);
     }
 
-    /// Now, when nothing has been wrong for a while.
+    /// Returns a marker if the recovery time of the last fault has passed.
     #[must_use]
     pub fn calm(&self, now: Duration) -> Option<Calm> {
-        let over = Duration::from_millis(self.inner.trouble_until_ms.load(Ordering::Relaxed)) + GRACE;
-        (now > over).then(|| Calm { troubles: self.inner.troubles.load(Ordering::Relaxed) })
+        let recovered_at = Duration::from_millis(self.inner.fault_until_ms.load(Ordering::Relaxed)) + RECOVERY_TIME;
+        (now > recovered_at).then(|| Calm { faults: self.inner.faults.load(Ordering::Relaxed) })
     }
 
-    /// True when nothing has gone wrong since.
+    /// Returns `true` if no fault has occurred since `calm` was taken.
     #[must_use]
     pub fn still(&self, calm: Calm) -> bool {
-        calm.troubles == self.inner.troubles.load(Ordering::Relaxed)
+        calm.faults == self.inner.faults.load(Ordering::Relaxed)
     }
 }
 

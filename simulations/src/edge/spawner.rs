@@ -1,4 +1,4 @@
-//! The tasks of one process on a simulated host, counted by name.
+//! Task spawner of a process on a simulated host, which counts running tasks by name.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -6,13 +6,13 @@ use std::sync::Arc;
 use mpss_runtime::{BoxFuture, Spawner, TaskHandle};
 use parking_lot::Mutex;
 
-/// Starts tasks on the host's runtime; when the host crashes, all of them end with it.
+/// Spawns tasks on the host's runtime, so that they end when the host crashes.
 #[derive(Debug, Clone, Default)]
 pub struct HostSpawner {
     running: Arc<Mutex<BTreeMap<&'static str, usize>>>,
 }
 
-/// Counts one task while it is there.
+/// Guard that counts one running task.
 struct Running {
     name: &'static str,
     all: Arc<Mutex<BTreeMap<&'static str, usize>>>,
@@ -27,7 +27,7 @@ impl Drop for Running {
 }
 
 impl HostSpawner {
-    /// Number of running tasks with this name.
+    /// Returns the number of running tasks with this name.
     #[must_use]
     pub fn running(&self, name: &str) -> usize {
         self.running.lock().get(name).copied().unwrap_or_default()

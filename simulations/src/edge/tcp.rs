@@ -1,5 +1,4 @@
-//! Simulated TCP as the product and its callers use it: a listener for doors, a connector for HTTP
-//! clients, and connections that break in the middle of what they carry.
+//! Simulated TCP: a listener for nodes, a connector for HTTP clients, and connections that break in mid-transfer.
 
 use std::future::Future;
 use std::io;
@@ -16,17 +15,17 @@ use turmoil::net::{TcpListener, TcpStream};
 
 use super::scene::Scene;
 
-/// Bytes a connection that is going to break carries at most before it does.
+/// Maximum number of bytes that a faulty connection carries before it breaks.
 const BREAKS_AFTER_MAX: u64 = 4_000;
 
-/// A door's listener on the simulated network.
+/// A listener on the simulated network.
 pub struct Listener(TcpListener);
 
 impl Listener {
-    /// Listens on a port of the host that runs at the moment.
+    /// Listens on a port of the current host.
     ///
     /// # Errors
-    /// When somebody listens there already.
+    /// Fails if the port is in use.
     pub async fn bind(port: u16) -> io::Result<Self> {
         TcpListener::bind(("0.0.0.0", port)).await.map(Self)
     }
@@ -46,7 +45,7 @@ impl std::fmt::Debug for Listener {
     }
 }
 
-/// Connects HTTP clients of the host that runs at the moment.
+/// Connector for the HTTP clients of the current host.
 #[derive(Debug, Clone)]
 pub struct Connector(pub Scene);
 
@@ -74,7 +73,7 @@ impl tower::Service<Uri> for Connector {
 #[derive(Debug)]
 pub struct Fragile {
     stream: Option<TcpStream>,
-    /// Bytes until it breaks, when it is going to.
+    /// Number of bytes until it breaks; `None` if it never does.
     left: Option<u64>,
     scene: Scene,
 }
@@ -86,7 +85,7 @@ impl Fragile {
         Self { stream: Some(stream), left, scene }
     }
 
-    /// Carries some bytes; breaks when they were too many.
+    /// Counts transferred bytes, and breaks the connection at its limit.
     fn carry(&mut self, bytes: usize, how: &'static str) {
         let Some(left) = &mut self.left else { return };
         *left = left.saturating_sub(bytes as u64);
@@ -111,7 +110,7 @@ impl AsyncRead for Fragile {
         let read = buffer.filled().len() - before;
         self.carry(read, "connections broken in an answer");
         if self.stream.is_none() {
-            // What was read last is lost with the rest.
+            // The bytes of the last read are lost too.
             return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into()));
         }
         Poll::Ready(Ok(()))
@@ -120,7 +119,7 @@ impl AsyncRead for Fragile {
 
 impl AsyncWrite for Fragile {
     fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        // What breaks in a request sends the part before, and no more.
+        // A request that breaks is sent only up to the limit.
         let carried =
             self.left.map_or(bytes.len(), |left| bytes.len().min(usize::try_from(left).unwrap_or(usize::MAX)));
         let written = std::task::ready!(self.stream()?.poll_write(context, &bytes[..carried]))?;

@@ -1,5 +1,4 @@
-//! Whoever has money outside: the ISMP, a bank, the recharge platform and the UPP, with the books of the
-//! simulators that the program ships, in virtual time.
+//! Transports to the simulated payment rails: the ISMP, the bank, the recharge platform and the UPP.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -33,25 +32,25 @@ use crate::world::{SeededRandom, SimSpawner, Trace};
 /// HMAC key of the bank's requests.
 pub(crate) const BANK_KEY: &[u8] = b"the bank's own key, thirty-two by";
 
-/// What the PINs of cards are sealed with on every machine.
+/// Key that encrypts card PINs on every machine.
 pub(crate) const VAULT_KEY: [u8; 32] = [0xc3; 32];
 
-/// The `nth` card of a subscriber, as the bank names it to us.
+/// Returns the bank's token for the `nth` card of a subscriber.
 #[must_use]
 pub fn token_of(msisdn: Msisdn, nth: u32) -> String {
     format!("62{nth:02}{:015}", msisdn.number())
 }
 
-/// One of them.
+/// An external system that holds money.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Peer {
-    /// Has the money of phone bills.
+    /// The ISMP, which holds phone bills.
     Ismp,
-    /// Has the money on cards.
+    /// The bank, which holds cards.
     Bank,
-    /// Knows what recharge cards are worth.
+    /// The recharge platform, which holds the value of recharge cards.
     Recharge,
-    /// Takes orders that a province pays for, and keeps virtual accounts.
+    /// The UPP, which requests payment for its orders and holds virtual accounts.
     Upp,
 }
 
@@ -64,12 +63,12 @@ pub struct SimRails {
     bank: Mutex<BankHost>,
     recharge: Mutex<RechargeBook>,
     upp: SimUpp,
-    /// Cards that took the place of a subscriber's first.
+    /// Number of times each subscriber's card was replaced.
     replaced: Mutex<BTreeMap<Msisdn, u32>>,
 }
 
 impl SimRails {
-    /// Peers that can always be reached.
+    /// Creates the systems without faults.
     #[must_use]
     pub fn new(random: &Arc<SeededRandom>, trace: Trace) -> Arc<Self> {
         let (ismp, bank, recharge) = (Mutex::default(), Mutex::default(), Mutex::default());
@@ -83,7 +82,7 @@ impl SimRails {
         &self.links[peer as usize]
     }
 
-    /// A recharge card comes out of a machine in a shop, unless it has before.
+    /// Issues a recharge card, unless its PIN already exists.
     pub fn print_recharge_card(&self, pin: &str, worth_fen: i64) {
         let mut book = self.recharge.lock();
         if book.card(pin).is_none() {
@@ -91,18 +90,18 @@ impl SimRails {
         }
     }
 
-    /// Reads the recharge platform's books.
-    pub fn look_at_recharge<R>(&self, look: impl FnOnce(&RechargeBook) -> R) -> R {
-        look(&self.recharge.lock())
+    /// Reads the recharge platform's ledger.
+    pub fn look_at_recharge<R>(&self, query: impl FnOnce(&RechargeBook) -> R) -> R {
+        query(&self.recharge.lock())
     }
 
-    /// The UPP.
+    /// Returns the UPP.
     #[must_use]
     pub const fn upp(&self) -> &SimUpp {
         &self.upp
     }
 
-    /// The bank puts another card in the place of a subscriber's; what it names that to us.
+    /// Replaces a subscriber's bank card and returns the new token.
     pub fn replace_card(&self, msisdn: Msisdn) -> String {
         let mut replaced = self.replaced.lock();
         let nth = replaced.entry(msisdn).or_default();
@@ -112,26 +111,26 @@ impl SimRails {
         by
     }
 
-    /// What is gone from a subscriber's card, or the one in its place, and what of that is set aside.
+    /// Returns the amounts debited from and held on a subscriber's card, including its replacements.
     pub fn taken_from_card(&self, msisdn: Msisdn) -> (Money, Money) {
         let card = self.bank.lock().card(&token_of(msisdn, 0));
         (CardState::default().balance - card.balance - card.held, card.held)
     }
 
-    /// Every party dates the lines of its books by this clock from now on.
+    /// Makes every system date its ledger entries by `clock`.
     pub fn date_books_by(&self, clock: &Arc<dyn Clock>) {
         for party in [Counterparty::Bank, Counterparty::Ismp, Counterparty::Recharge, Counterparty::UppAccounts] {
             self.with_books(&party, |books| books.follow(clock.clone()));
         }
     }
 
-    /// The lines that a party has with a province on one of its days.
+    /// Returns a counterparty's ledger entries for a province on one of its business days.
     #[must_use]
     pub fn books_of(&self, party: &Counterparty, province: ProvinceId, day: BusinessDay) -> Vec<BookLine> {
         self.with_books(party, |books| books.of_day(&province.to_string(), day)).unwrap_or_default()
     }
 
-    /// What a party has taken for a province by its own books, less what it has given.
+    /// Returns the net amount that a counterparty has collected for a province, according to its own ledger.
     #[must_use]
     pub fn taken_by(&self, party: &Counterparty, province: ProvinceId) -> Money {
         let customer = Some(province.to_string());
@@ -151,15 +150,15 @@ impl SimRails {
         })
     }
 
-    /// Reads the ISMP's books.
-    pub fn look_at_ismp<R>(&self, look: impl FnOnce(&IsmpBook) -> R) -> R {
-        look(&self.ismp.lock())
+    /// Reads the ISMP's ledger.
+    pub fn look_at_ismp<R>(&self, query: impl FnOnce(&IsmpBook) -> R) -> R {
+        query(&self.ismp.lock())
     }
 
-    /// The ways of one process of a province to them.
+    /// Returns the rails for one process of `province`.
     #[must_use]
     pub fn ways(self: &Arc<Self>, province: ProvinceId, spawner: &SimSpawner) -> Rails {
-        // By this code the bank knows in whose file a line belongs.
+        // The bank derives the province of a ledger entry from the institution code.
         let acquirer = Acquirer {
             institution: Institution::new(&format!("4802{province}00")).expect("a code"),
             forwarder: None,
@@ -168,10 +167,10 @@ impl SimRails {
             merchant_category: "4814".into(),
             switch_failure: SwitchFailure::Unknown,
         };
-        let to_bank = ToBank { rails: self.clone(), late: Arc::default(), spawner: spawner.clone() };
+        let bank_link = BankConnection { rails: self.clone(), late: Arc::default(), spawner: spawner.clone() };
         Rails {
             ismp: Some(Arc::new(IsmpRail::new(self.clone()))),
-            bank: Some(Arc::new(BankRail::new(Arc::new(to_bank), acquirer))),
+            bank: Some(Arc::new(BankRail::new(Arc::new(bank_link), acquirer))),
             recharge: Some(Arc::new(RechargeRail::new(self.clone(), CardCipher::new(&VAULT_KEY)))),
             upp: Some(Arc::new(UppRail::new(self.clone()))),
             upp_door_key: Some(UPP_KEY.into()),
@@ -232,8 +231,7 @@ impl UppLink for SimRails {
     }
 }
 
-/// What the bank may refuse for reasons of its own: to give money, and to undo on the same day what it
-/// gave. A completion and a refund it owes.
+/// Returns `true` if the bank may decline `request` at its discretion. It must honour completions and refunds.
 fn may_refuse(request: &Message) -> bool {
     matches!(
         request.transaction(),
@@ -246,29 +244,29 @@ fn may_refuse(request: &Message) -> bool {
     )
 }
 
-/// Answers that came after their requests were given up.
+/// Responses that are duplicates or arrived after their request timed out.
 #[derive(Default)]
-struct Late {
-    answers: Mutex<VecDeque<Message>>,
-    came: Notify,
+struct LateResponses {
+    responses: Mutex<VecDeque<Message>>,
+    arrived: Notify,
 }
 
-impl Late {
+impl LateResponses {
     fn add(&self, answer: Message) {
-        self.answers.lock().push_back(answer);
-        self.came.notify_one();
+        self.responses.lock().push_back(answer);
+        self.arrived.notify_one();
     }
 }
 
-struct ToBank {
+struct BankConnection {
     rails: Arc<SimRails>,
-    late: Arc<Late>,
-    /// A late answer comes to the process that asked, or to nobody.
+    late: Arc<LateResponses>,
+    /// Spawner of the requesting process, so that late responses are lost if it crashes.
     spawner: SimSpawner,
 }
 
-impl ToBank {
-    async fn ask(&self, request: Message, patience: Duration) -> Result<Message, Lost> {
+impl BankConnection {
+    async fn send(&self, request: Message, timeout: Duration) -> Result<Message, Lost> {
         let rails = &self.rails;
         rails.trace.mark(7, format!("{request:?}").as_bytes());
         let link = rails.link(Peer::Bank);
@@ -277,24 +275,24 @@ impl ToBank {
                 if executed {
                     rails.bank.lock().answer(&request, None);
                 }
-                sleep(patience).await;
+                sleep(timeout).await;
                 Err(Lost::Unknown)
             }
             Transit::Delivered { latency, times, refused } => {
-                sleep((latency / 2).min(patience)).await;
+                sleep((latency / 2).min(timeout)).await;
                 let refused = (refused && may_refuse(&request)).then(|| ResponseCode::new(b"05").expect("two digits"));
                 let Some(answer) = rails.bank.lock().answer(&request, refused) else { return Err(Lost::Unknown) };
-                let late = latency > patience;
-                let again = if late { times } else { times - 1 };
-                for _ in 0..again {
+                let late = latency > timeout;
+                let late_copies = if late { times } else { times - 1 };
+                for _ in 0..late_copies {
                     let (late, answer) = (self.late.clone(), answer.clone());
-                    let comes = Box::pin(async move {
+                    let arrival = Box::pin(async move {
                         sleep(latency).await;
                         late.add(answer);
                     });
-                    self.spawner.spawn("late answer", comes);
+                    self.spawner.spawn("late answer", arrival);
                 }
-                sleep((latency / 2).min(patience)).await;
+                sleep((latency / 2).min(timeout)).await;
                 if late { Err(Lost::Unknown) } else { Ok(answer) }
             }
         }
@@ -302,18 +300,18 @@ impl ToBank {
 
     async fn next_late(&self) -> Message {
         loop {
-            let came = self.late.came.notified();
-            if let Some(answer) = self.late.answers.lock().pop_front() {
+            let arrived = self.late.arrived.notified();
+            if let Some(answer) = self.late.responses.lock().pop_front() {
                 return answer;
             }
-            came.await;
+            arrived.await;
         }
     }
 }
 
-impl BankLink for ToBank {
-    fn exchange(&self, request: Message, patience: Duration) -> BoxFuture<'_, Result<Message, Lost>> {
-        Box::pin(self.ask(request, patience))
+impl BankLink for BankConnection {
+    fn exchange(&self, request: Message, timeout: Duration) -> BoxFuture<'_, Result<Message, Lost>> {
+        Box::pin(self.send(request, timeout))
     }
 
     fn late(&self) -> BoxFuture<'_, Message> {

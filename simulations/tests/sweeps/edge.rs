@@ -1,4 +1,4 @@
-//! The HTTP edge as a tester runs it: seeds pass, and a seed is the same run every time.
+//! Tests of `mpss-sim edge`: seeds pass and are reproducible.
 
 #![allow(clippy::expect_used, reason = "a test")]
 
@@ -23,7 +23,7 @@ fn count(report: &str, of: &str) -> u64 {
 }
 
 #[test]
-fn while_nothing_is_wrong_everybody_is_answered_at_once() {
+fn run_without_faults_responds_promptly() {
     let report = passes(&["--seed", "1", "--seconds", "20", "--calm"]);
     assert!(count(&report, "orders answered") > 50, "{report}");
     assert!(count(&report, "answers while nothing was wrong") > 50, "{report}");
@@ -33,7 +33,7 @@ fn while_nothing_is_wrong_everybody_is_answered_at_once() {
 }
 
 #[test]
-fn rude_callers_and_faults_break_no_promise() {
+fn misbehaving_clients_and_faults_violate_no_property() {
     let report = passes(&["--seeds", "1..3", "--seconds", "40"]);
     assert!(report.contains("3 seeds, 0 violations"), "{report}");
     for seen in ["crashes", "outcomes unknown", "slow headers", "pipelined requests", "orders answered"] {
@@ -42,7 +42,7 @@ fn rude_callers_and_faults_break_no_promise() {
 }
 
 #[test]
-fn one_seed_is_one_run() {
+fn same_seed_yields_same_trace() {
     let report = passes(&["--seeds", "4..5", "--seconds", "20", "--twice"]);
     assert!(report.contains("2 seeds twice, equal traces"), "{report}");
     let trace = |seed| {
@@ -53,7 +53,7 @@ fn one_seed_is_one_run() {
 }
 
 #[test]
-fn a_mistake_is_named_and_is_no_pass() {
+fn invalid_seed_range_is_reported_and_inconclusive() {
     let output = edge(&["--seeds", "7"]);
     assert_eq!(output.status.code(), Some(2));
     assert!(String::from_utf8_lossy(&output.stderr).contains("\"7\" is neither two numbers"));
