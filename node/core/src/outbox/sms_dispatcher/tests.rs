@@ -7,7 +7,7 @@ use std::sync::Arc;
 use mpss_domain::command;
 use mpss_domain::sms::SmsStatus;
 use mpss_domain::sms::receipt::{Receipt, ReceiptFate};
-use mpss_domain::{Effect, EffectId, Money, Msisdn, State, Verb};
+use mpss_domain::{Effect, EffectId, Money, State, Verb};
 use mpss_gateways::message_centre::{Came, Handed, Manner, named};
 use mpss_simulators::sms::{Message, SmscAccount, SubmitFault};
 use zeroize::Zeroizing;
