@@ -235,7 +235,7 @@ pub(crate) enum Simulator {
 Set the behaviour of an SP while it runs:
   curl -X PUT localhost:9100/simulator/sps/lotto -H 'content-type: application/json' \\
        -d '{\"mode\": \"slow\", \"delay_ms\": 300, \"products\": {\"G…\": \"refuses\"}}'
-  modes: accepts, refuses, silent, slow, duplicates, garbage
+  modes: accepts, refuses, silent, slow, duplicates, partial, garbage
 Show what it received:
   curl localhost:9100/simulator/sps/lotto
   curl localhost:9100/simulator/sps/lotto/orders/O…")]
@@ -244,7 +244,7 @@ Show what it received:
     #[command(after_help = "\
 Set its behaviour while it runs:
   curl -X PUT localhost:9101/simulator/sms -H 'content-type: application/json' -d '{\"mode\": \"refuses\"}'
-  modes: accepts, refuses, loses_answers, slow (with delay_ms)
+  modes: accepts, refuses, loses_answers, slow (with delay_ms), partial, crashes
 Show what it received:
   curl localhost:9101/simulator/sms
   curl localhost:9101/simulator/sms/18912345678
