@@ -308,12 +308,12 @@ def test_maker_writes_off_a_difference_and_checker_approves(site):
     with contextlib.ExitStack() as ending:
         party = f"sp:{site.sp}"
         terms = {"authority": "theirs", "approval_from_fen": 1}
-        site.nation.must("PUT", f"/v1/agreements/{party}", terms)
+        site.nation.must("PUT", f"/v1/agreements/{party}", terms, token="dev-finance")
         maker, checker = site.browser(ending, 240, 320, "zh"), site.browser(ending, 1440, 900, "en")
         site.by_name(maker, "cai")
         site.by_name(checker, "jin")
-        checker.open(f"{site.staff}/finance/approvals")
-        checker.press("form[action='/finance/approvals/terms'] button[value=approve]")
+        checker.open(f"{site.staff}/operator/waiting")
+        checker.press("button[value=approve]")
 
         day = site.nation.must("GET", f"/v1/agreements/{party}")["valid_from"]
         lines = [
@@ -339,9 +339,9 @@ def test_maker_writes_off_a_difference_and_checker_approves(site):
         maker.shot("finance-difference")
         maker.press("form.sheet button")
         maker.says("须由他人复核")
-        checker.open(f"{site.staff}/finance/approvals")
+        checker.open(f"{site.staff}/operator/waiting")
         checker.says("¥5.66")
-        checker.press("form[action='/finance/approvals/adjustments'] button")
+        checker.press("button[value=approve]")
         checker.says("Nothing is awaiting approval")
 
         for browser in (maker, checker):

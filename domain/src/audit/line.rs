@@ -6,7 +6,7 @@ use sha2::{Digest, Sha256};
 use crate::audit::tree::{self, Tree};
 use crate::base::ids::Msisdn;
 use crate::base::refusal::Refusal;
-use crate::staff::Act;
+use crate::staff::{Act, ActStatus};
 use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::state::outcome::Outcome;
@@ -65,7 +65,16 @@ pub(crate) fn record(state: &mut State, line: Line, result: Result<Outcome, Refu
         Ok(_) => (line, LineOutcome::Done),
     };
     line.about.dedup();
-    append(state, line, outcome);
+    let approval = match result {
+        Ok(Outcome::Award(id)) => state.award(id).and_then(|row| row.approval),
+        Ok(Outcome::Adjustment(id)) => state.adjustment(id).and_then(|row| row.approval),
+        Ok(Outcome::Settlement(id)) => state.settlement(id).and_then(|row| row.approval),
+        _ => None,
+    };
+    match approval.filter(|id| state.asked_act(*id).is_some_and(|row| row.status == ActStatus::Waiting)) {
+        Some(id) => append(state, line.about(id), LineOutcome::Asked),
+        None => append(state, line, outcome),
+    }
     result
 }
 

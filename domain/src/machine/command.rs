@@ -15,7 +15,7 @@
 
 use serde::{Deserialize, Serialize};
 
-pub use crate::accounting::balancing::adjust::{Adjust, DecideAdjustment, ReverseAdjustment};
+pub use crate::accounting::balancing::adjust::{Adjust, ReverseAdjustment};
 pub use crate::accounting::cdrs::files::{CloseCdrFile, RecordCdrFiles};
 pub use crate::accounting::cdrs::receipt::RecordCdrReceipt;
 pub use crate::accounting::days::Netting;
@@ -25,7 +25,7 @@ pub use crate::accounting::fees::FeePlan;
 pub use crate::accounting::reconciliation::record::RecordMatch;
 pub use crate::accounting::reconciliation::take::TakeFile;
 pub use crate::accounting::settlement::instruct::{InstructPayouts, RecordPayoutFile, SetPayoutAccount};
-pub use crate::accounting::settlement::settle::{DecideSettlement, Settle};
+pub use crate::accounting::settlement::settle::Settle;
 pub use crate::accounting::settlement::statement::RecordPayout;
 pub use crate::accounting::terms::set::SetLayout;
 pub use crate::accounting::terms::{AccountingPolicy, Agreement};
@@ -48,7 +48,7 @@ pub use crate::cold::{ColdPolicy, Recall};
 pub use crate::directory::DirectoryChange;
 pub use crate::fulfilment::bills::BillPolicy;
 pub use crate::fulfilment::lottery::awards::AwardPolicy;
-pub use crate::fulfilment::lottery::awards::ask::{AskAward, DecideAward, FundPool, RecordAward};
+pub use crate::fulfilment::lottery::awards::ask::{AskAward, FundPool, RecordAward};
 pub use crate::fulfilment::lottery::awards::credit::CreditAward;
 pub use crate::fulfilment::lottery::cancellation::CancelDraw;
 pub use crate::fulfilment::lottery::draws::SetDraw;
@@ -219,7 +219,6 @@ commands! {
     plain FreezeByOffice(FreezeByOffice) => accounts::office_freeze::freeze_by_office;
     staff FundPool(FundPool) => fulfilment::lottery::awards::ask::fund_pool;
     staff AskAward(AskAward) => fulfilment::lottery::awards::ask::ask_award;
-    staff DecideAward(DecideAward) => fulfilment::lottery::awards::ask::decide_award;
     plain CreditAward(CreditAward) => fulfilment::lottery::awards::credit::credit_award;
     plain RecordAward(RecordAward) => fulfilment::lottery::awards::ask::record_award;
     staff SetAwardPolicy(Box<AwardPolicy>) => fulfilment::lottery::awards::policy::set_award_policy;
@@ -285,10 +284,8 @@ commands! {
     staff TakeFile(Box<TakeFile>) => accounting::reconciliation::take::take_file;
     plain RecordMatch(Box<RecordMatch>) => accounting::reconciliation::record::record_match;
     staff Adjust(Adjust) => accounting::balancing::adjust::adjust;
-    staff DecideAdjustment(DecideAdjustment) => accounting::balancing::adjust::decide_adjustment;
     staff ReverseAdjustment(ReverseAdjustment) => accounting::balancing::adjust::reverse_adjustment;
     staff Settle(Settle) => accounting::settlement::settle::settle;
-    staff DecideSettlement(DecideSettlement) => accounting::settlement::settle::decide_settlement;
     staff SetPayoutAccount(Box<SetPayoutAccount>) => accounting::settlement::instruct::set_payout_account;
     staff InstructPayouts(InstructPayouts) => accounting::settlement::instruct::instruct_payouts;
     plain RecordPayoutFile(RecordPayoutFile) => accounting::settlement::instruct::record_payout_file;

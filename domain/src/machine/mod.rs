@@ -80,7 +80,7 @@ impl State {
             let reply = reply_to(self, command);
             self.books.check();
             suspense::check(self);
-            (self.entry.notes, self.entry.actor) = (CommandNotes::default(), None);
+            (self.entry.notes, self.entry.actor, self.entry.staff) = (CommandNotes::default(), None, None);
             if !cuts_first {
                 cut::begin_entry(self);
             }

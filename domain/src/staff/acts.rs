@@ -114,8 +114,7 @@ acts! {
     AwardLook "award.look" [Finance, Auditor, Sp] => [] [] "查看派奖与奖池" "Look at an award or a prize pool";
     PoolIn "prize_pool.in" [Finance] => [] [] "奖池注资" "Fund a prize pool";
     PoolOut "prize_pool.out" [Finance] => [Finance] [] "奖池提款" "Withdraw from a prize pool";
-    AwardAsk "award.ask" [Finance, Sp] => [] [] "申请派奖" "Ask for an award; a large one waits for award.decide";
-    AwardDecide "award.decide" [Finance] => [] [] "审批派奖" "Decide an award that somebody else asked for";
+    AwardAsk "award.ask" [Finance, Sp] => [Finance] [] "申请派奖" "Award a prize (approval from a threshold)";
     BooksRead "books.read" [Operator, National, Finance, Auditor] => [] [] "查看账务与策略" "Read trial balance, clearing and policies";
     PolicySet "policy.set" [Operator, Finance] => [Finance] [] "修改策略" "Set a policy";
 
@@ -152,24 +151,27 @@ acts! {
     CdrClose "cdr.close" [Finance] => [] [] "截断话单文件" "End the open CDR file now";
     CdrReceipt "cdr.receipt" [Finance] => [] [] "提交话单回执" "Give billing's receipt for a CDR file";
     ReconUpload "recon.upload" [Finance, Sp] => [] [] "上传对账文件" "Upload a counterparty's file";
-    ReconAdjust "recon.adjust" [Finance] => [] [] "差错处理" "Decide differences, or undo that; a large one waits for recon.approve";
-    ReconApprove "recon.approve" [Finance] => [] [] "调账复核" "Decide an adjustment that somebody else made";
+    ReconAdjust "recon.adjust" [Finance] => [Finance] [] "差错处理" "Resolve differences or reverse an adjustment (approval from a threshold)";
     AgreementMake "agreement.make" [Operator, Finance] => [Finance] [] "修改协议与费率" "Change an agreement, a fee plan, a layout, a payout account or the accounting policy";
-    AgreementApprove "agreement.approve" [Finance] => [] [] "协议复核" "Approve or reject such a change";
-    SettlementMake "settlement.make" [Finance] => [] [] "生成结算单" "Draw a settlement; a large one waits for settlement.approve";
-    SettlementApprove "settlement.approve" [Finance] => [] [] "结算复核" "Decide a settlement that somebody else drew";
+    SettlementMake "settlement.make" [Finance] => [Finance] [] "生成结算单" "Create a settlement (approval from a threshold)";
     PayoutRelease "payout.release" [Finance] => [] [] "出款" "Instruct payouts, read their file with its account numbers, record the bank's word";
     SpOwn "sp.own" [Sp] => [] [] "查看本商户结算" "Read an SP's own statements and settlements";
 }
 
 impl Act {
+    /// Returns `true` if a command with this permission is stored and runs only on approval. For the exceptions listed
+    /// here, the rule runs at once and opens an approval request itself if the amount reaches a configured threshold.
+    #[must_use]
+    pub const fn always_needs_approval(self) -> bool {
+        !self.rule().approves.is_empty() && !matches!(self, Self::AwardAsk | Self::ReconAdjust | Self::SettlementMake)
+    }
+
     /// True when no token may do it: approvals, and the making of credentials.
     #[must_use]
     pub const fn needs_person(self) -> bool {
         use Act::*;
-        matches!(self, ProductReview | SpAdmit | AwardDecide | ActDecide | SignOut)
+        matches!(self, ProductReview | SpAdmit | ActDecide | SignOut)
             || matches!(self, PersonAdd | PersonRole | PersonFactor | TokenMake | ChannelSet)
-            || matches!(self, ReconApprove | AgreementApprove | SettlementApprove)
     }
 
     /// True for reading that the audit log has before anything is shown.

@@ -1,30 +1,32 @@
-//! Maker and checker (双人复核): a command waits as a row, and runs unchanged in the log entry of its approval.
+//! Maker-checker (双人复核): permission checks for staff commands, and decisions on approval requests.
 
+use crate::accounting::balancing::adjust;
+use crate::accounting::settlement::settle;
 use crate::audit::line::{self, Line, LineOutcome};
 use crate::base::encoding;
 use crate::base::ids::EffectId;
 use crate::base::refusal::Refusal;
 use crate::cold::{Pin, pins};
+use crate::fulfilment::lottery::awards::ask as awards;
 use crate::machine::command::{DecideAct, Verb};
 use crate::sms::tell::tell_number;
 use crate::sms::templates::SmsText;
 use crate::staff::case::{Case, check_not_maker};
-use crate::staff::{Act, ActStatus, Actor, Approval, AskedAct, DAY_MS, Name, Rights, Role, tokens};
+use crate::staff::{Act, ActStatus, Actor, Approval, AskedAct, DAY_MS, Name, Pending, Rights, Role, tokens, waiting};
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::JournalRecord;
 use crate::state::outcome::Outcome;
-use crate::state::timer::{Timer, TimerKind};
 
-/// Acts of one person that wait at most.
-const WAITING_MAX: usize = 200;
+/// Maximum number of one maker's commands that await approval.
+const PENDING_COMMANDS_MAX: usize = 200;
 
-/// The consequences of a command, found on a copy of the state.
+/// The consequences of an approval, computed on a copy of the state.
 #[derive(Debug)]
 pub struct Preview {
-    /// Its journal records, postings among them.
+    /// The journal records, including postings.
     pub journal: Vec<JournalRecord>,
-    /// Texts, notices and messages that it would send.
+    /// The SMS, webhooks and other messages that would be sent.
     pub effects: Vec<Effect>,
 }
 
@@ -32,7 +34,7 @@ pub struct Preview {
 /// the audit record.
 pub(crate) fn execute(state: &mut State, actor: Actor, reason: &str, verb: &Verb) -> Result<Outcome, Refusal> {
     if let Verb::DecideAct(decision) = verb {
-        return decide_act(state, actor, decision);
+        return decide(state, actor, decision);
     }
     let rights = state.rights_of(actor, state.now);
     let mut case = verb.case(state).ok_or(Refusal::NotPermitted)?;
@@ -40,24 +42,25 @@ pub(crate) fn execute(state: &mut State, actor: Actor, reason: &str, verb: &Verb
     if case.order.is_some() && rights.as_ref().is_some_and(|rights| rights.sp.is_some()) {
         case.act = Act::OwnOrder;
     }
-    let reason = case.reason.as_deref().unwrap_or(reason);
-    let line = line_of(&case, rights.as_ref().map_or_else(|| actor.to_string(), Rights::to_string), reason);
+    let caller = rights.as_ref().map_or_else(|| actor.to_string(), Rights::to_string);
+    let record = audit_record(&case, caller, case.reason.as_deref().unwrap_or(reason));
     let result = check_maker(rights, &case).and_then(|maker| {
-        state.entry.actor = Some(maker);
+        (state.entry.actor, state.entry.staff) = (Some(maker), Some((actor, reason.to_owned())));
         match verb {
             Verb::TopUpCash(cash) => tokens::within_ceiling(state, (maker, cash.amount), |state| verb.decide(state)),
-            _ if case.act.rule().approves.is_empty() => verb.decide(state),
-            _ => keep(state, (actor, maker), reason, verb, &case),
+            _ if case.act.always_needs_approval() => defer(state, maker, verb, &case),
+            _ => verb.decide(state),
         }
     });
-    line::record(state, line, result)
+    line::record(state, record, result)
 }
 
-fn line_of(case: &Case, who: impl ToString, reason: &str) -> Line {
+fn audit_record(case: &Case, caller: impl ToString, reason: &str) -> Line {
     let Case { act, about, customer, before, after, .. } = case.clone();
-    Line { about, customer, before, after, reason: reason.to_owned(), ..Line::new(act, who) }
+    Line { about, customer, before, after, reason: reason.to_owned(), ..Line::new(act, caller) }
 }
 
+/// Checks that the caller may issue the command, and returns the name of the responsible user or channel.
 fn check_maker(rights: Option<Rights>, case: &Case) -> Result<Name, Refusal> {
     let rights = rights.filter(|rights| rights.may_begin(case.act)).ok_or(Refusal::NotPermitted)?;
     match case.owner {
@@ -65,145 +68,164 @@ fn check_maker(rights: Option<Rights>, case: &Case) -> Result<Name, Refusal> {
         None if rights.sp.is_some() && rights.sp != case.sp => return Err(Refusal::SpNotFound),
         _ => {}
     }
-    check_not_own(&rights, case).map(|()| rights.name)
+    check_no_conflict_of_interest(&rights, case).map(|()| rights.name)
 }
 
-fn check_not_own(rights: &Rights, case: &Case) -> Result<(), Refusal> {
+fn check_no_conflict_of_interest(rights: &Rights, case: &Case) -> Result<(), Refusal> {
     if case.customer.is_some() && case.customer == rights.msisdn { Err(Refusal::OwnAffair) } else { Ok(()) }
 }
 
-fn keep(
-    state: &mut State,
-    (by, maker): (Actor, Name),
-    reason: &str,
-    verb: &Verb,
-    case: &Case,
-) -> Result<Outcome, Refusal> {
-    state.preview(maker, verb)?;
-    let recent = || state.asked_acts().filter(|row| row.maker == maker && state.now.ms_since(row.at) < DAY_MS);
-    if recent().filter(|row| row.status == ActStatus::Waiting).count() >= WAITING_MAX {
+/// Stores a command for approval, if it would succeed now.
+fn defer(state: &mut State, maker: Name, verb: &Verb, case: &Case) -> Result<Outcome, Refusal> {
+    dry_run(state, maker, |state| verb.decide(state))?;
+    let is_recent = |row: &&AskedAct| {
+        row.maker == maker && matches!(row.pending, Pending::Command(_)) && state.now.ms_since(row.at) < DAY_MS
+    };
+    let recent = || state.asked_acts().filter(is_recent);
+    if recent().filter(|row| row.status == ActStatus::Waiting).count() >= PENDING_COMMANDS_MAX {
         return Err(Refusal::TooManyOfOnePerson);
     }
-    let (&Case { customer, returned, .. }, policy) = (case, state.act_policy());
-    let earlier = recent().filter(|row| row.customer == customer && !matches!(row.status, ActStatus::Rejected(..)));
-    let is_large =
-        earlier.fold(returned, |sum, row| sum + row.returned) >= policy.finance_from && returned.is_positive();
-    let approvers = if is_large { vec![Role::Finance] } else { case.act.rule().approves.to_vec() };
-    let (id, at) = (state.ids.issue(state.now, state.province), state.now);
-    let lapses_at = at.plus_ms(policy.asked_lapses_ms);
-    pins::pin(state, verb, Pin::Act(id));
+    let earlier =
+        recent().filter(|row| row.customer == case.customer && !matches!(row.status, ActStatus::Rejected(..)));
+    let total = earlier.fold(case.returned, |sum, row| sum + row.returned);
+    let is_large = case.returned.is_positive() && total >= state.act_policy().finance_from;
+    let approvers = if is_large { &[Role::Finance][..] } else { case.act.rule().approves };
     let mut command = Vec::new();
     encoding::encode_onto(verb, &mut command);
-    let command = command.into();
-    let (reason, act, status) = (reason.to_owned(), case.act.rule().name.to_owned(), ActStatus::Waiting);
-    let row = AskedAct { id, maker, reason, lapses_at, approvers, status, by, at, command, act, customer, returned };
-    state.entry.digest.feed(&row);
-    state.staff.asked.insert(id, row);
-    state.timers.insert(Timer::new(lapses_at, TimerKind::ActLapses(id)), ());
+    let id = waiting::open_for(state, Pending::Command(command.into()), case, approvers);
+    pins::pin(state, verb, Pin::Act(id));
     Ok(Outcome::ActWaits(id))
 }
 
-fn decide_act(state: &mut State, actor: Actor, decision: &DecideAct) -> Result<Outcome, Refusal> {
+fn decide(state: &mut State, actor: Actor, decision: &DecideAct) -> Result<Outcome, Refusal> {
     let rights = state.rights_of(actor, state.now);
-    let who = rights.as_ref().map_or_else(|| actor.to_string(), Rights::to_string);
-    let attempt = Line { reason: decision.reason.clone(), ..Line::new(Act::ActDecide, who).about(decision.act) };
+    let caller = rights.as_ref().map_or_else(|| actor.to_string(), Rights::to_string);
+    let attempt = Line { reason: decision.reason.clone(), ..Line::new(Act::ActDecide, caller).about(decision.act) };
     let checked = state.asked_act(decision.act).cloned().ok_or(Refusal::ActNotFound).and_then(|row| {
         let rights = rights.ok_or(Refusal::NotPermitted)?;
         state.check_decision(&row, &rights, decision.approved).map(|()| (row, rights.name))
     });
-    let (row, second) = match checked {
+    let (row, checker) = match checked {
         Ok(checked) => checked,
         Err(refusal) => return line::record(state, attempt, Err(refusal)),
     };
     let case = row.case(state);
-    let line = Line { second: Some(second.to_string()), ..line_of(&case, row.maker, &row.reason).about(row.id) };
-    // Set before the command runs, which may lapse the waiting acts of its own maker.
+    let record =
+        Line { second: Some(checker.to_string()), ..audit_record(&case, row.maker, &row.reason).about(row.id) };
+    // Set before the command runs, because the command may expire its own maker's pending requests.
     let status =
-        if decision.approved { ActStatus::Done(second, state.now) } else { ActStatus::Rejected(second, state.now) };
+        if decision.approved { ActStatus::Done(checker, state.now) } else { ActStatus::Rejected(checker, state.now) };
     state.staff.asked.insert(row.id, AskedAct { status, ..row.clone() });
-    if !decision.approved {
-        line::append(state, Line { reason: decision.reason.clone(), ..line }, LineOutcome::Refused("rejected"));
-        return Ok(Outcome::Done);
-    }
     state.entry.actor = Some(row.maker);
-    let result = row.verb().decide(state);
-    if let Err(refusal) = line::record(state, line, result) {
-        // It goes on waiting: the cause may pass.
+    let result = apply_decision(state, &row, checker, decision.approved);
+    if !decision.approved && result.is_ok() {
+        line::append(state, Line { reason: decision.reason.clone(), ..record }, LineOutcome::Refused("rejected"));
+    } else if let Err(refusal) = line::record(state, record, result) {
+        // The request stays pending, since the cause may be temporary.
         state.staff.asked.insert(row.id, row);
         return Err(refusal);
-    }
-    if let Some((order, customer)) = case.order.zip(case.customer) {
-        state.staff.approvals.insert((order, row.id), Approval { maker: row.maker, second, index: state.index });
+    } else if let Some((order, customer)) = case.order.zip(case.customer) {
+        let approval = Approval { maker: row.maker, second: checker, index: state.index };
+        state.staff.approvals.insert((order, row.id), approval);
         if case.returned.is_positive() {
-            tell_number(state, customer, SmsText::Approved(order, Box::new([row.maker, second])));
+            tell_number(state, customer, SmsText::Approved(order, Box::new([row.maker, checker])));
         }
+    }
+    waiting::schedule_removal(state, &row);
+    Ok(Outcome::Done)
+}
+
+/// Runs the stored command, or completes or releases the pending row.
+fn apply_decision(state: &mut State, row: &AskedAct, checker: Name, approved: bool) -> Result<Outcome, Refusal> {
+    match row.pending {
+        Pending::Command(ref command) if approved => return decode(command).decide(state),
+        Pending::Command(_) => {}
+        Pending::Award(id) => awards::decide_award(state, id, checker, approved)?,
+        Pending::Adjustment(id) => adjust::decide_adjustment(state, id, checker, approved)?,
+        Pending::Settlement(id) => settle::decide_settlement(state, id, checker, approved)?,
     }
     Ok(Outcome::Done)
 }
 
+fn decode(command: &[u8]) -> Verb {
+    encoding::decode_prefix(command).expect("encoded by `defer`").0
+}
+
+/// Runs `change` on a copy of the state, on behalf of `maker`.
+fn dry_run(
+    state: &State,
+    maker: Name,
+    change: impl FnOnce(&mut State) -> Result<Outcome, Refusal>,
+) -> Result<Preview, Refusal> {
+    let mut copy = state.clone();
+    (copy.entry.index, copy.entry.at, copy.entry.actor) = (state.index, state.now, Some(maker));
+    if let Outcome::Refused(refusal) = change(&mut copy)? {
+        return Err(refusal);
+    }
+    let effects = copy.effects_from(EffectId(state.outbox.last_effect.0 + 1)).map(|row| row.effect.clone()).collect();
+    Ok(Preview { journal: copy.entry.journal, effects })
+}
+
 impl AskedAct {
-    /// Its case, against the rows of now.
-    ///
-    /// # Panics
-    /// Never: only a command with a case is kept.
+    /// Returns the permission and audit fields of the request, computed from the current state.
     #[must_use]
     pub fn case(&self, state: &State) -> Case {
-        self.verb().case(state).expect("it had a case when it was asked")
+        let case = match self.pending {
+            Pending::Command(ref command) => decode(command).case(state),
+            Pending::Award(id) => state.award(id).map(awards::approval_case),
+            Pending::Adjustment(id) => state.adjustment(id).map(|row| adjust::approval_case(state, row)),
+            Pending::Settlement(id) => state.settlement(id).map(settle::approval_case),
+        };
+        // The row of a decided request may have been pruned.
+        case.unwrap_or_else(|| Case::new(Act::named(&self.act).unwrap_or(Act::ActDecide), self.id))
     }
 
-    /// Its command.
-    ///
-    /// # Panics
-    /// Never: the encoding of commands is frozen.
+    /// Returns the command that runs on approval, or `None` if the request is for a pending row.
     #[must_use]
-    pub fn verb(&self) -> Verb {
-        encoding::decode_prefix(&self.command).expect("encoded by `keep`").0
+    pub fn verb(&self) -> Option<Verb> {
+        if let Pending::Command(command) = &self.pending { Some(decode(command)) } else { None }
     }
 }
 
 impl State {
-    /// Checks a decision against the rights that both people have now.
+    /// Checks a decision against the current permissions of the maker and the checker.
     ///
     /// # Errors
-    /// The refusal that [`DecideAct`] would give before it runs the command.
-    pub fn check_decision(&self, row: &AskedAct, second: &Rights, approves: bool) -> Result<(), Refusal> {
+    /// The refusal that [`DecideAct`] would return before it applies the decision.
+    pub fn check_decision(&self, row: &AskedAct, checker: &Rights, approves: bool) -> Result<(), Refusal> {
         if approves {
-            check_not_maker(Some(second.name), [row.maker.to_string().as_str()])?;
+            check_not_maker(Some(checker.name), [row.maker.to_string().as_str()])?;
         }
-        let is_maker = second.name == row.maker;
-        if !(second.may_begin(Act::ActDecide) && (is_maker || second.has_any(&row.approvers))) {
+        if !(checker.may_begin(Act::ActDecide) && (checker.name == row.maker || checker.has_any(&row.approvers))) {
             return Err(Refusal::NotPermitted);
         }
         match row.status {
-            ActStatus::Waiting if self.now < row.lapses_at => {}
+            ActStatus::Waiting if row.lapses_at.is_none_or(|at| self.now < at) => {}
+            #[cfg(feature = "mutants")]
+            ActStatus::Done(..)
+                if matches!(row.pending, Pending::Adjustment(_))
+                    && self.is_mutant(crate::base::mutant::Mutant::CorrectionPostedTwice) => {}
             ActStatus::Waiting | ActStatus::Lapsed => return Err(Refusal::ActLapsed),
             ActStatus::Done(..) | ActStatus::Rejected(..) => return Err(Refusal::ActDecided),
         }
         if !approves {
             return Ok(());
         }
-        if matches!(row.verb(), Verb::ChangePerson(ask) if ask.name == second.name) {
+        if matches!(row.verb(), Some(Verb::ChangePerson(change)) if change.name == checker.name) {
             return Err(Refusal::OwnAffair);
         }
         let case = row.case(self);
-        if check_maker(self.rights_of(row.by, self.now), &case) != Ok(row.maker) {
+        if row.by.is_some_and(|actor| check_maker(self.rights_of(actor, self.now), &case) != Ok(row.maker)) {
             return Err(Refusal::MakerLostRight);
         }
-        check_not_own(second, &case)
+        check_no_conflict_of_interest(checker, &case)
     }
 
-    /// Runs `verb` on a copy, on behalf of `maker`.
+    /// Returns what the approval of a pending request would post and send.
     ///
     /// # Errors
-    /// The refusal that it would get now.
-    pub fn preview(&self, maker: Name, verb: &Verb) -> Result<Preview, Refusal> {
-        let mut copy = self.clone();
-        (copy.entry.index, copy.entry.at, copy.entry.actor) = (self.index, self.now, Some(maker));
-        if let Outcome::Refused(refusal) = verb.decide(&mut copy)? {
-            return Err(refusal);
-        }
-        let effects =
-            copy.effects_from(EffectId(self.outbox.last_effect.0 + 1)).map(|row| row.effect.clone()).collect();
-        Ok(Preview { journal: copy.entry.journal, effects })
+    /// The refusal that the command or the pending row would get now.
+    pub fn preview(&self, row: &AskedAct) -> Result<Preview, Refusal> {
+        dry_run(self, row.maker, |state| apply_decision(state, row, row.maker, true))
     }
 }

@@ -1,9 +1,13 @@
-//! Staff (系统权限管理, product §9.1.1): people and their roles, tokens, the table of acts, and the second person.
+//! Access control for staff (系统权限管理, product §9.1.1): users, roles, tokens, permissions and maker-checker.
 //!
 //! ```text
-//!  Origin::Staff ─▶ its act ─▶ may the actor begin it? ─▶ alone ─▶ the verb runs ───────────────┐
-//!                                                       └─▶ row M… ─▶ DecideAct ─▶ it runs ──┴─▶ audit line, same entry
+//!  staff command ─▶ permission ─┬─▶ no checker needed: the rule runs
+//!                               ├─▶ always needs a checker: the command is stored ───┐
+//!                               └─▶ the rule runs, and from a threshold on           ├─▶ approval request ─▶ DecideAct
+//!                                   holds its award, adjustment or settlement ───────┘
 //! ```
+//!
+//! Every step writes an audit record in its own log entry.
 
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -11,7 +15,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::ids::{ActId, Msisdn, OrderId, SpId};
+use crate::base::ids::{ActId, AdjustmentId, AwardId, Msisdn, OrderId, SettlementId, SpId};
 use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
@@ -239,30 +243,43 @@ impl MakeToken {
     }
 }
 
-/// An act that needs a second person.
+/// An approval request (maker-checker).
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct AskedAct {
-    /// Its id.
+    /// Request id.
     pub id: ActId,
-    /// The person behind the caller.
+    /// The responsible user, or the name of a caller without a role, such as `sp:S…`.
     pub maker: Name,
     /// The maker's reason; may be empty.
     pub reason: String,
-    /// The time at which it lapses undecided.
-    pub lapses_at: LogTime,
-    /// Roles that may approve it.
+    /// Log time at which an undecided command expires. `None` for a pending row, which waits until it is decided.
+    pub lapses_at: Option<LogTime>,
+    /// Roles that may approve the request.
     pub approvers: Vec<Role>,
-    /// Its status.
+    /// Current status.
     pub status: ActStatus,
-    by: Actor,
+    /// The user or token that made the request, and must still have the permission at approval.
+    by: Option<Actor>,
     at: LogTime,
-    /// The command, encoded as in the log: commands stand on the state, so no row can name their type.
-    command: Arc<[u8]>,
-    /// Stable name of its act.
+    pending: Pending,
+    /// Stable name of the permission.
     act: String,
     customer: Option<Msisdn>,
-    /// Fen that go back to the customer.
+    /// The amount returned to the subscriber, in fen.
     returned: Money,
+}
+
+/// The subject of an approval request.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) enum Pending {
+    /// A command that runs on approval. It is stored encoded, because the state cannot depend on the command type.
+    Command(Arc<[u8]>),
+    /// An award whose prize is already debited from the pool.
+    Award(AwardId),
+    /// An adjustment that holds its differences.
+    Adjustment(AdjustmentId),
+    /// A settlement that blocks further ones with its counterparty.
+    Settlement(SettlementId),
 }
 
 /// Status of an act.

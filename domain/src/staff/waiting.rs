@@ -6,7 +6,7 @@ use crate::audit::line::{self, Line, LineOutcome};
 use crate::base::ids::{ActId, IssuedId, OrderId};
 use crate::base::refusal::Refusal;
 use crate::staff::case::{Case, StaffCommand};
-use crate::staff::{Act, ActPolicy, ActStatus, Approval, AskedAct, DAY_MS, Name};
+use crate::staff::{Act, ActPolicy, ActStatus, Approval, AskedAct, DAY_MS, Name, Pending, Role};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
@@ -55,6 +55,44 @@ pub(crate) fn set_act_policy(state: &mut State, new: &ActPolicy) -> Result<Outco
     Ok(Outcome::Done)
 }
 
+/// Opens an approval request on behalf of the actor of the current command, for the approvers in the permission table.
+pub(crate) fn open(state: &mut State, pending: Pending, case: &Case) -> ActId {
+    open_for(state, pending, case, case.act.rule().approves)
+}
+
+pub(super) fn open_for(state: &mut State, pending: Pending, case: &Case, approvers: &[Role]) -> ActId {
+    let (id, at) = (state.ids.issue(state.now, state.province), state.now);
+    let lapses_at = matches!(pending, Pending::Command(_)).then(|| at.plus_ms(state.act_policy().asked_lapses_ms));
+    let (by, reason) = state.entry.staff.clone().unzip();
+    let row = AskedAct {
+        id,
+        maker: state.entry.actor_name().parse().expect("an actor has a valid name"),
+        reason: case.reason.clone().or(reason).unwrap_or_default(),
+        lapses_at,
+        approvers: approvers.to_vec(),
+        status: ActStatus::Waiting,
+        by,
+        at,
+        pending,
+        act: case.act.rule().name.to_owned(),
+        customer: case.customer,
+        returned: case.returned,
+    };
+    state.entry.digest.feed(&row);
+    state.staff.asked.insert(id, row);
+    if let Some(due) = lapses_at {
+        state.timers.insert(Timer::new(due, TimerKind::ActLapses(id)), ());
+    }
+    id
+}
+
+/// Schedules the removal of a request that was just decided, unless its expiry timer will do that.
+pub(super) fn schedule_removal(state: &mut State, row: &AskedAct) {
+    if row.lapses_at.is_none() {
+        state.timers.insert(Timer::new(state.now.plus_ms(KEPT_MS), TimerKind::ActLapses(row.id)), ());
+    }
+}
+
 fn note_lapse(state: &mut State, row: &AskedAct) {
     let (act, who, reason) = (row.act.clone(), row.maker.to_string(), row.reason.clone());
     line::append(
@@ -66,7 +104,9 @@ fn note_lapse(state: &mut State, row: &AskedAct) {
 
 /// Lapses the waiting acts of a person whose credentials end: a thief may have asked for them.
 pub(super) fn lapse_all_of(state: &mut State, maker: Name) {
-    let own = state.asked_acts().filter(|row| row.maker == maker && row.status == ActStatus::Waiting);
+    let own = state
+        .asked_acts()
+        .filter(|row| row.maker == maker && row.status == ActStatus::Waiting && row.lapses_at.is_some());
     for row in own.cloned().collect::<Vec<_>>() {
         // In a full entry the line of the cause stands for them.
         if state.entry.has_room() {
@@ -84,7 +124,7 @@ pub(crate) fn act_lapses(state: &mut State, timer: Timer, id: ActId) {
         note_lapse(state, &row);
         row.status = ActStatus::Lapsed;
     }
-    if timer.due == row.lapses_at {
+    if Some(timer.due) == row.lapses_at {
         state.timers.insert(Timer::new(timer.due.plus_ms(KEPT_MS), timer.what), ());
         state.staff.asked.insert(id, row);
     }
@@ -98,13 +138,17 @@ pub(crate) fn prune_approvals(state: &mut State, rows_max: usize) {
 }
 
 pub(crate) fn check_asked(state: &State) -> Result<(), String> {
-    let has_timer = |row: &AskedAct, ms| {
-        state.timers.get(&Timer::new(row.lapses_at.plus_ms(ms), TimerKind::ActLapses(row.id))).is_some()
-    };
-    state.asked_acts().try_for_each(|row| match row.status {
-        ActStatus::Done(second, _) if second == row.maker => Err(format!("{} was approved by its maker", row.id)),
-        _ if has_timer(row, 0) || has_timer(row, KEPT_MS) => Ok(()),
-        _ => Err(format!("{} would stay for ever", row.id)),
+    state.asked_acts().try_for_each(|row| {
+        let has_timer = |due| state.timers.get(&Timer::new(due, TimerKind::ActLapses(row.id))).is_some();
+        match (row.status, row.lapses_at) {
+            (ActStatus::Done(checker, _), _) if checker == row.maker => {
+                Err(format!("{} was approved by its maker", row.id))
+            }
+            (ActStatus::Waiting, None) => Ok(()),
+            (_, Some(at)) if has_timer(at) || has_timer(at.plus_ms(KEPT_MS)) => Ok(()),
+            (ActStatus::Done(_, at) | ActStatus::Rejected(_, at), None) if has_timer(at.plus_ms(KEPT_MS)) => Ok(()),
+            _ => Err(format!("{} would never be removed", row.id)),
+        }
     })
 }
 

@@ -5,6 +5,7 @@ use crate::accounting::noted::CommandNotes;
 use crate::base::digest::EntryDigest;
 use crate::base::ids::{RecordPosition, StaffName};
 use crate::base::time::LogTime;
+use crate::staff::Actor;
 use crate::state::journal::{JournalBody, JournalRecord, OrderedChange};
 use crate::state::outcome::Divergence;
 
@@ -32,6 +33,8 @@ pub(crate) struct Entry {
     /// The authenticated actor of the command being applied: a staff user (also behind a script's token), a channel or
     /// a named caller. While an approved command runs, its maker. `None` for the node itself.
     pub(crate) actor: Option<StaffName>,
+    /// The user or token and the reason in the envelope, if the command being applied has a staff origin.
+    pub(crate) staff: Option<(Actor, String)>,
 }
 
 impl Clone for Entry {

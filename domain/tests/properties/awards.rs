@@ -155,16 +155,12 @@ impl Fixture {
                 self.world.ask(Verb::UnfreezeAccount(command::UnfreezeAccount { account, verdict: RIGHT }));
             }
             Interleaved::Approve(pick) | Interleaved::Reject(pick) => {
-                let waiting: Vec<_> = self.world.state.awards().filter(|award| !award.status.is_final()).collect();
-                if waiting.is_empty() {
-                    return;
+                let open = self.world.state.awards().filter(|award| !award.status.is_final());
+                let requests: Vec<_> = open.filter_map(|award| award.approval).collect();
+                if !requests.is_empty() {
+                    let approved = matches!(event, Interleaved::Approve(_));
+                    assert_eq!(self.world.decide(requests[pick % requests.len()], approved), Outcome::Done);
                 }
-                let award = waiting[pick % waiting.len()].id;
-                let approved = matches!(event, Interleaved::Approve(_));
-                self.world.batch(vec![mpss_domain::Command::named(
-                    "boss".parse().expect("a name"),
-                    Verb::DecideAward(command::DecideAward { award, approved }),
-                )]);
             }
             Interleaved::Ismp(how) => self.ismp_answers(how),
             Interleaved::Later(ms) => {

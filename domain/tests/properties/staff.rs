@@ -4,12 +4,13 @@ use mpss_domain::audit::tree::{Tree, leaf};
 use mpss_domain::base::sealed::SealedSpSecret;
 use mpss_domain::command::*;
 use mpss_domain::number_plan::{NumberRange, Operator};
+use mpss_domain::products::Application;
 use mpss_domain::sps::keys::{SpKeyAlgorithm, SpKeyMaterial};
 use mpss_domain::staff::people::PersonChange;
 use mpss_domain::staff::sign_in::SignInVerdict;
 use mpss_domain::staff::{ActStatus, Actor, DAY_MS, Factors, Grant, Holder, Name, Role};
 use mpss_domain::state::journal::JournalBody;
-use mpss_domain::{AccountId, ActId, Command, Money, OrderId, Outcome, Scope, SpId};
+use mpss_domain::{AccountId, AccountKind, ActId, Command, Money, OrderId, Outcome, Scope, SpId};
 use proptest::prelude::*;
 
 use crate::properties::world::{World, buying, msisdn, province};
@@ -163,6 +164,34 @@ fn approval_request_expires_after_a_day_and_is_pruned_after_a_week() {
     fixture.wait(6 * DAY_MS);
     fixture.apply(Verb::Tick);
     assert_eq!((fixture.decide("chen", 0, true), fixture.refunded()), ("act_not_found", Money::ZERO));
+}
+
+#[test]
+fn award_approval_request_waits_until_decided_and_is_audited() {
+    let mut fixture = Fixture::new();
+    let (sp, winner, prize) = (fixture.sp, msisdn(44, 0), Money::yuan(10_000));
+    fixture.world.top_up(fixture.account, 2);
+    let bet = fixture.world.publish_as(sp, Application::Lottery, Scope::Local, Money::yuan(2));
+    let Outcome::Order(order) = fixture.world.ask(buying(winner, province(44), province(44), bet, 1)) else {
+        panic!("no order")
+    };
+    fixture.apply(Verb::RecordDeliveries(RecordDeliveries { answers: vec![(order, true)] }));
+    fixture.apply(Verb::FundPool(FundPool { sp, amount: prize, out: false }));
+    let wanted = AccountKind::StoredValue;
+    let award = AskAward { sp, reference: "1".into(), key: 1, order, msisdn: winner, prize, wanted };
+    assert_eq!(fixture.ask("cai", Verb::AskAward(award)), "done");
+    let request = fixture.world.state.awards().find_map(|award| award.approval).expect("an approval request");
+    let record = fixture.lines.last().expect("a record");
+    assert!(record.contains(r#""outcome":"asked""#) && record.contains(&request.to_string()), "{record}");
+
+    fixture.wait(8 * DAY_MS);
+    fixture.apply(Verb::Tick);
+    assert_eq!(fixture.world.state.prize_pool(sp), Money::ZERO);
+    assert_eq!(fixture.world.decide(request, false), Outcome::Done);
+    assert_eq!(fixture.world.state.prize_pool(sp), prize);
+    fixture.wait(6 * DAY_MS);
+    fixture.apply(Verb::Tick);
+    assert!(fixture.world.state.asked_act(request).is_none());
 }
 
 #[test]

@@ -3,8 +3,10 @@
 use mpss_domain::accounts::{Language, Tier};
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::rails::funding::FundingSource;
+use mpss_domain::staff::people::PersonChange;
+use mpss_domain::staff::{Actor, Grant, Role};
 use mpss_domain::{
-    AccountId, AccountKind, AccountSelector, Applied, Batch, Channel, Command, LogTime, Money, Msisdn, OrderId,
+    AccountId, AccountKind, AccountSelector, ActId, Applied, Batch, Channel, Command, LogTime, Money, Msisdn, OrderId,
     Outcome, PasswordVerdict, PasswordVerifier, ProductId, ProvinceId, Refusal, Scope, SpId, State, TransferId, Verb,
     command,
 };
@@ -83,6 +85,18 @@ impl World {
         self.batch(vec![Command::internal(verb)]).replies.remove(0).outcome
     }
 
+    /// Decides an approval request as a finance user, who is added on first use.
+    pub(crate) fn decide(&mut self, act: ActId, approved: bool) -> Outcome {
+        let name = "checker".parse().expect("a name");
+        if self.state.person(name).is_none() {
+            let grant = Grant { roles: vec![Role::Finance], company_account: Some("1".into()), ..Grant::default() };
+            let change = PersonChange::Add(grant, [1; 32]);
+            self.ask(Verb::ChangePerson(Box::new(command::ChangePerson { name, change })));
+        }
+        let decision = Verb::DecideAct(Box::new(command::DecideAct { act, approved, reason: String::new() }));
+        self.batch(vec![Command::staff(Actor::Person(name), decision)]).replies.remove(0).outcome
+    }
+
     pub(crate) fn open(&mut self, msisdn: Msisdn, limits: Option<(i64, i64)>) -> AccountId {
         match self.ask(opening(msisdn, limits)) {
             Outcome::Account(view) => view.account.id,
@@ -119,14 +133,11 @@ impl World {
     }
 
     pub(crate) fn publish(&mut self, sp: SpId, scope: Scope, price: Money) -> ProductId {
-        let terms = Terms {
-            sp,
-            title: "goods".into(),
-            application: Application::PayPerUse,
-            scope,
-            price,
-            delivery_deadline_ms: 60_000,
-        };
+        self.publish_as(sp, Application::PayPerUse, scope, price)
+    }
+
+    pub(crate) fn publish_as(&mut self, sp: SpId, application: Application, scope: Scope, price: Money) -> ProductId {
+        let terms = Terms { sp, title: "goods".into(), application, scope, price, delivery_deadline_ms: 60_000 };
         let Outcome::Product(product) =
             self.ask(Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms }))
         else {

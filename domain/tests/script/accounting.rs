@@ -156,7 +156,8 @@ impl Stage {
                 Verb::Adjust(Adjust { decisions: decisions.collect() })
             }
             "check-adjustment" => {
-                Verb::DecideAdjustment(DecideAdjustment { adjustment: self.adjustment(words.name(0)?), approved })
+                let row = self.state.adjustment(self.adjustment(words.name(0)?));
+                super::staff::decision(row.and_then(|row| row.approval), approved)
             }
             "undo-adjustment" => Verb::ReverseAdjustment(ReverseAdjustment {
                 adjustment: self.adjustment(words.name(0)?),
@@ -167,7 +168,8 @@ impl Stage {
                 upto_day: day(words.need("upto")?)?,
             }),
             "check-settlement" => {
-                Verb::DecideSettlement(DecideSettlement { settlement: self.settlement(words.name(0)?), approved })
+                let row = self.state.settlement(self.settlement(words.name(0)?));
+                super::staff::decision(row.and_then(|row| row.approval), approved)
             }
             "payout-account" => {
                 let account = SettlementAccount {

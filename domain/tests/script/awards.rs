@@ -48,10 +48,10 @@ impl Stage {
                     wanted: kind(words.get("wanted").unwrap_or("virtual"))?,
                 })
             }
-            "approve" | "reject" => Verb::DecideAward(command::DecideAward {
-                award: self.award_named(name),
-                approved: words.verb == "approve",
-            }),
+            "approve" | "reject" => {
+                let request = self.state.award(self.award_named(name)).and_then(|award| award.approval);
+                super::staff::decision(request, words.verb == "approve")
+            }
             "credit-award" => {
                 let from = province(words.get("from").unwrap_or("51"))?;
                 let at = LogTime(self.at.0 - words.get("age").map_or(Ok(0), duration_ms)?);

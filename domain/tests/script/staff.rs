@@ -9,12 +9,13 @@
 //! witness 51 lines=abc     witness-anew 51
 //! ```
 
-use mpss_domain::Origin;
 use mpss_domain::audit::tree::{Tree, leaf};
+use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command::*;
 use mpss_domain::staff::people::PersonChange;
 use mpss_domain::staff::sign_in::SignInVerdict;
 use mpss_domain::staff::{Actor, Factors, Grant, Holder, Name, Role};
+use mpss_domain::{ActId, Origin};
 
 use super::Stage;
 use super::words::{Words, duration_ms, province};
@@ -38,6 +39,12 @@ pub(super) fn origin(words: &Words<'_>, verb: &Verb) -> Result<Option<Origin>, S
         _ => words.get("by"),
     };
     name.map(|name| named(name).map(|name| Origin::Named(Box::new(name)))).transpose()
+}
+
+/// Returns the decision on an approval request. `None` stands for a request that does not exist.
+pub(super) fn decision(request: Option<ActId>, approved: bool) -> Verb {
+    let act = request.unwrap_or(ActId::from_bits(1));
+    Verb::DecideAct(Box::new(DecideAct { act, approved, reason: String::new() }))
 }
 
 impl Stage {
@@ -74,11 +81,7 @@ impl Stage {
 
     pub(super) fn act_verb(&self, words: &Words<'_>) -> Result<Verb, String> {
         Ok(match words.verb {
-            "second" => Verb::DecideAct(Box::new(DecideAct {
-                act: self.acts[words.name(0)?],
-                approved: !words.names.contains(&"no"),
-                reason: String::new(),
-            })),
+            "second" => decision(Some(self.acts[words.name(0)?]), !words.names.contains(&"no")),
             "act-policy" => Verb::SetActPolicy(ActPolicy {
                 version: number(words, "version")?,
                 finance_from: words.money("finance")?,

@@ -22,7 +22,6 @@ pub(crate) const RUNS: &str = "/finance/runs";
 pub(crate) const DIFFERENCES: &str = "/finance/differences";
 pub(crate) const ADJUSTMENTS: &str = "/finance/differences/adjustments";
 pub(crate) const ORDERS: &str = "/finance/differences/orders";
-pub(crate) const APPROVALS: &str = "/finance/approvals";
 pub(crate) const SUSPENSE: &str = "/finance/suspense";
 pub(crate) const SETTLEMENTS: &str = "/finance/settlements";
 pub(crate) const BALANCES: &str = "/finance/settlements/with";
@@ -33,10 +32,9 @@ pub(crate) const AGREEMENTS: &str = "/finance/terms";
 pub(crate) const REPORTS: &str = "/finance/reports";
 
 /// Finance navigation: path, required permission, Chinese and English label.
-pub(crate) const FINANCE_NAV: [(&str, Act, &str, &str); 10] = [
+pub(crate) const FINANCE_NAV: [(&str, Act, &str, &str); 9] = [
     (OVERVIEW, Act::AccountingRead, "工作台", "Overview"),
     (DIFFERENCES, Act::AccountingRead, "差错处理", "Differences"),
-    (APPROVALS, Act::AccountingRead, "财务复核", "Approvals"),
     (SUSPENSE, Act::AccountingRead, "挂账", "Suspense"),
     (SETTLEMENTS, Act::AccountingRead, "结算", "Settlements"),
     (DAYS, Act::DayRead, "日终轧账", "Day-end close"),

@@ -416,7 +416,7 @@ fn executed<'a>(verb: &'a mpss_domain::Verb, state: &State) -> std::borrow::Cow<
     use mpss_domain::Verb;
     match verb {
         Verb::DecideAct(decision) if decision.approved => {
-            state.asked_act(decision.act).map_or(Cow::Borrowed(verb), |row| Cow::Owned(row.verb()))
+            state.asked_act(decision.act).and_then(|row| row.verb()).map_or(Cow::Borrowed(verb), Cow::Owned)
         }
         _ => Cow::Borrowed(verb),
     }

@@ -524,7 +524,7 @@ impl Living {
             self.change(Flow::Award, serving, "POST", path(), &format!("{key}-twice"), body(&number)).await;
         }
         if let Some(award) = asked.filter(|answer| answer.text("status") == "awaiting_approval") {
-            let path = format!("/v1/awards/{}/decision", award.text("award_id"));
+            let path = format!("/v1/acts/{}/decision", award.text("act_id"));
             let word = json!({ "approved": random.happens(800_000) });
             self.change(Flow::Award, serving, "POST", path, &format!("{key}-word"), word).await;
         }

@@ -124,7 +124,7 @@ fn days_are_closed_and_all_of_the_finance_desks_work_happens() {
         "crash_at_work",
         "file_incomplete",
         "decided_by_maker",
-        "adjustment_over",
+        "act_decided",
     ] {
         assert!(count(&report, happened) > 0, "{happened}: {report}");
     }

@@ -69,9 +69,9 @@ class Door:
 
     def change(self, path, body):
         """Terms that one person sets and a second approves."""
-        asked = self.ask(f"PUT {path}", body)
-        expect(f"PUT {path} ({asked.body})", (asked.status, asked.body.get("status")), (202, "awaiting_approval"))
-        self.must(f"POST {path}/approval", {"decision": "approve"})
+        pending = self.ask(f"PUT {path}", body, authorization="Bearer dev-finance")
+        expect(f"PUT {path} ({pending.body})", (pending.status, pending.body.get("status")), (202, "waiting"))
+        self.must(f"POST /v1/acts/{pending.body['act_id']}/decision", {"approved": True})
 
     def status_of(self, path, *wanted, seconds=TIMEOUT):
         """The thing at this path, once it has one of these states."""

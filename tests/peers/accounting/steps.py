@@ -40,9 +40,9 @@ def settle(here, sp, day):
     """Drawn by one person and, where that is asked for, approved by another."""
     drawn = here.must("POST /v1/settlements", {"counterparty": f"sp:{sp}", "upto_day": str(day)})
     if drawn["status"] == "drawn":
-        path = f"POST /v1/settlements/{drawn['settlement_id']}/decision"
-        here.refuses("decided_by_maker", path, {"decision": "approve"}, authorization="Bearer dev-finance")
-        here.must(path, {"decision": "approve"})
+        path = f"POST /v1/acts/{drawn['act_id']}/decision"
+        here.refuses("decided_by_maker", path, {"approved": True}, authorization="Bearer dev-finance")
+        here.must(path, {"approved": True})
     return drawn
 
 

@@ -81,10 +81,11 @@ def test_adjustments_need_a_maker_and_a_checker(demo):
     large = next(item["difference_id"] for item in here.must("GET /v1/suspense")["items"] if item["fen"] == 100_000)
 
     def decided(adjustment, maker, checker, written_off):
-        path = f"POST /v1/adjustments/{adjustment}/decision"
+        request = here.must(f"GET /v1/adjustments/{adjustment}")["act_id"]
+        path = f"POST /v1/acts/{request}/decision"
         expect("written off while it waits", here.credit("written_off"), 100_000 - written_off)
-        here.refuses("decided_by_maker", path, {"decision": "approve"}, authorization=f"Bearer {maker}")
-        here.must(path, {"decision": "approve"}, authorization=f"Bearer {checker}")
+        here.refuses("decided_by_maker", path, {"approved": True}, authorization=f"Bearer {maker}")
+        here.must(path, {"approved": True}, authorization=f"Bearer {checker}")
         expect("written off and suspense", (here.credit("written_off"), here.credit("suspense")), (written_off, 100_000 - written_off + small))
 
     made = here.ask("POST /v1/adjustments", {"difference_ids": [large], "way": "write_off", "note": "nobody claims it"})

@@ -43,8 +43,9 @@ def written_by_us(demo):
     here.refund(orders[0], 500)
     here.buy(visitor, here.product(sp, 300, scope="roaming"))
     taxed = f"/v1/awards/{here.prize(other, here.buy(holder, bet), holder, 1_200_000, 'bank')}"
-    if here.must(f"GET {taxed}")["status"] == "awaiting_approval":
-        here.must(f"POST {taxed}/decision", {"approved": True})
+    award = here.must(f"GET {taxed}")
+    if award["status"] == "awaiting_approval":
+        here.must(f"POST /v1/acts/{award['act_id']}/decision", {"approved": True})
     here.status_of(taxed, "accepted")
     demo.move(D1)
     strangers = [stranger(D, 100 + at, their_id='"' + name.replace('"', '""') + '"') for at, name in enumerate(HOSTILE)]

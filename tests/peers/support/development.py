@@ -10,7 +10,7 @@ TOKENS = [
     (r"GET /v1/(accounts|subscribers|orders|transfers|top-ups|bindings|texts)\b|\w+ /v1/subscribers/", "dev-service"),
     (r"POST /v1/orders/.*/(reversal|refunds|delivery|shipment)$", "dev-supervisor"),
     (r"POST /v1/.*/review$", "dev-reviewer-2"),
-    (r"POST /v1/.*/(decision|approval)$", "dev-finance-2"),
+    (r"POST /v1/acts/.*/decision$", "dev-finance-2"),
     (r"\w+ /v1/(.*policy$|sps/.*/(prize-pool|award-files|fee-plan|payout-account|statements))", "dev-finance"),
     (r"\w+ /v1/(sps|products|product-files|sp-applications|sp-documents)\b", "dev-reviewer"),
     (r"\w+ /v1/cluster/(ca|reseal)$", "dev-node-1"),

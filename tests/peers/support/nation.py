@@ -30,12 +30,12 @@ class Nation(DemoProcess):
         except urllib.error.HTTPError as error:
             return error.code, json.load(error)
 
-    def ask(self, method, path, body=None, province=SERVING):
-        """Sends a request as the built-in users until the outcome is known. Returns the status and the body."""
-        content, headers = None, {}
+    def ask(self, method, path, body=None, province=SERVING, token=None):
+        """Sends a request, with `token` or as the built-in users, until the outcome is known. Returns the status and the body."""
+        content, headers = None, development.bearer(token)
         if body is not None:
             content = json.dumps(body).encode()
-            headers = {"content-type": "application/json", "idempotency-key": f"prepared-{next(self.request_ids)}"}
+            headers |= {"content-type": "application/json", "idempotency-key": f"prepared-{next(self.request_ids)}"}
 
         def attempt():
             response = development.send(functools.partial(self.once, province), method, path, content, headers)

@@ -9,13 +9,13 @@ use crate::accounting::balancing::{
     Adjustment, AdjustmentStatus, DECISIONS_MAX, Decision, DifferenceStatus, Verdict, Way, suspense, ways,
 };
 use crate::accounting::reconciliation::Class;
-use crate::base::ids::{AdjustmentId, DifferenceId};
+use crate::base::ids::{AdjustmentId, DifferenceId, Msisdn};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::rails::call::{Phase, Subject};
-use crate::staff::Act;
 use crate::staff::case::{Case, StaffCommand};
+use crate::staff::{Act, Name, Pending, waiting};
 use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::state::outcome::Outcome;
@@ -31,26 +31,8 @@ impl StaffCommand for Adjust {
     fn case(&self, state: &State) -> Case {
         let resolutions: BTreeMap<_, _> =
             self.decisions.iter().map(|decision| (decision.difference.to_string(), decision.way.name())).collect();
-        let customer = match &self.decisions[..] {
-            [one] => state.difference(one.difference).and_then(|row| row.msisdn),
-            _ => None,
-        };
+        let customer = only_customer(state, self.decisions.iter());
         Case::new(Act::ReconAdjust, "differences").customer(customer).after(resolutions)
-    }
-}
-
-/// The checker's decision on an adjustment, or on its pending reversal.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct DecideAdjustment {
-    /// The adjustment.
-    pub adjustment: AdjustmentId,
-    /// `false` rejects the adjustment; the maker may also reject it.
-    pub approved: bool,
-}
-
-impl StaffCommand for DecideAdjustment {
-    fn case(&self, _: &State) -> Case {
-        Case::new(Act::ReconApprove, self.adjustment).after(json!({ "approved": self.approved }))
     }
 }
 
@@ -119,73 +101,87 @@ pub(crate) fn adjust(state: &mut State, command: &Adjust) -> Result<Outcome, Ref
             (difference.status, difference.adjustment) = (DifferenceStatus::Proposed, Some(row.id));
         });
     }
-    Ok(store(state, row))
+    Ok(propose(state, row))
 }
 
-/// Approves or rejects an adjustment.
+/// Stores an adjustment that needs a checker, and opens its approval request.
+fn propose(state: &mut State, row: Adjustment) -> Outcome {
+    let case = approval_case(state, &row);
+    let approval = Some(waiting::open(state, Pending::Adjustment(row.id), &case));
+    store(state, Adjustment { approval, ..row })
+}
+
+/// Describes an adjustment to its checker and to the audit log.
+pub(crate) fn approval_case(state: &State, row: &Adjustment) -> Case {
+    let decisions = || row.decisions.iter().map(|(decision, _)| decision);
+    let resolutions: BTreeSet<_> = decisions().map(|decision| decision.way.name()).collect();
+    let reason = decisions().map(|decision| &decision.note).find(|note| !note.is_empty()).cloned();
+    Case { reason, ..Case::new(Act::ReconAdjust, row.id) }.customer(only_customer(state, decisions())).after(json!({
+        "amount": row.fen().to_string(), "differences": row.decisions.len(), "resolutions": resolutions,
+        "reverses": row.reverses.map(|id| id.to_string()),
+    }))
+}
+
+/// Returns the affected subscriber if there is exactly one decision.
+fn only_customer<'a>(state: &State, mut decisions: impl Iterator<Item = &'a Decision>) -> Option<Msisdn> {
+    let only = decisions.next().filter(|_| decisions.next().is_none())?;
+    state.difference(only.difference)?.msisdn
+}
+
+/// Applies the decision on an adjustment's approval request.
 ///
 /// # Errors
-/// In this order: [`Refusal::AdjustmentNotFound`]; [`Refusal::DifferenceOver`] if a corrected file has changed one of
-/// its differences; [`Refusal::DecidedByMaker`]; [`Refusal::AdjustmentOver`]; for a reversal,
-/// [`Refusal::AdjustmentPaidOut`].
-pub(crate) fn decide_adjustment(state: &mut State, command: &DecideAdjustment) -> Result<Outcome, Refusal> {
-    let named = state.adjustment(command.adjustment).ok_or(Refusal::AdjustmentNotFound)?;
-    let undoing =
-        named.reversal.and_then(|id| state.adjustment(id)).filter(|row| row.status == AdjustmentStatus::Proposed);
-    let row = Adjustment { decided_by: state.entry.actor_name(), ..undoing.unwrap_or(named).clone() };
+/// [`Refusal::AdjustmentNotFound`]. On approval, [`Refusal::DifferenceOver`] if a corrected file has changed one of its
+/// differences, or for a reversal [`Refusal::AdjustmentPaidOut`].
+pub(crate) fn decide_adjustment(
+    state: &mut State,
+    id: AdjustmentId,
+    checker: Name,
+    approved: bool,
+) -> Result<(), Refusal> {
+    let row = state.adjustment(id).ok_or(Refusal::AdjustmentNotFound)?;
+    let row = Adjustment { decided_by: checker.to_string(), ..row.clone() };
+    #[cfg(feature = "mutants")]
+    if row.status != AdjustmentStatus::Proposed && state.is_mutant(crate::base::mutant::Mutant::CorrectionPostedTwice) {
+        use crate::ledger::LedgerAccount::{ChannelFees, WrittenOff};
+        let reason = crate::state::journal::PostingReason::Adjustment(id);
+        crate::accounting::posting::post(state, reason, WrittenOff, ChannelFees, row.fen());
+        store(state, row);
+        return Ok(());
+    }
     let is_held = |state: &State, decision: &Decision| {
         state.difference(decision.difference).is_some_and(|difference| {
-            (difference.status, difference.adjustment) == (DifferenceStatus::Proposed, Some(row.id))
+            (difference.status, difference.adjustment) == (DifferenceStatus::Proposed, Some(id))
         })
     };
-    let is_valid = |(decision, _): &(Decision, Money)| {
-        is_held(state, decision)
-            && state
-                .difference(decision.difference)
-                .is_some_and(|row| state.is_possible(row, decision.way, decision.sp))
-    };
-    let is_pending = row.status == AdjustmentStatus::Proposed;
-    if is_pending && command.approved && row.reverses.is_none() && !row.decisions.iter().all(is_valid) {
-        return Err(Refusal::DifferenceOver);
-    }
-    if command.approved && row.by == state.entry.actor_name() {
-        return Err(Refusal::DecidedByMaker);
-    }
-    #[cfg(feature = "mutants")]
-    if !is_pending
-        && command.approved
-        && row.status == AdjustmentStatus::Posted
-        && state.is_mutant(crate::base::mutant::Mutant::CorrectionPostedTwice)
-    {
-        let (reason, item) = (crate::state::journal::PostingReason::Adjustment(row.id), row.fen());
-        crate::accounting::posting::post(
-            state,
-            reason,
-            crate::ledger::LedgerAccount::WrittenOff,
-            crate::ledger::LedgerAccount::ChannelFees,
-            item,
-        );
-        return Ok(store(state, row));
-    }
-    if !is_pending {
-        return Err(Refusal::AdjustmentOver);
-    }
-    if !command.approved {
+    if !approved {
         for (decision, _) in &row.decisions {
             if is_held(state, decision) {
                 suspense::change(state, decision.difference, |difference| difference.status = DifferenceStatus::Open);
             }
         }
-        return Ok(store(state, Adjustment { status: AdjustmentStatus::Refused, ..row }));
+        store(state, Adjustment { status: AdjustmentStatus::Refused, ..row });
+    } else if let Some(posted) = row.reverses {
+        let undone = state.adjustment(posted).ok_or(Refusal::AdjustmentNotFound)?.clone();
+        ways::check_undoing(state, posted, &undone.decisions)?;
+        for decided in &undone.decisions {
+            ways::undo(state, posted, id, decided);
+        }
+        store(state, Adjustment { status: AdjustmentStatus::Reversed, ..undone });
+        store(state, Adjustment { status: AdjustmentStatus::Posted, ..row });
+    } else {
+        let is_valid = |(decision, _): &(Decision, Money)| {
+            is_held(state, decision)
+                && state
+                    .difference(decision.difference)
+                    .is_some_and(|row| state.is_possible(row, decision.way, decision.sp))
+        };
+        if !row.decisions.iter().all(is_valid) {
+            return Err(Refusal::DifferenceOver);
+        }
+        post(state, row);
     }
-    let Some(posted) = row.reverses else { return Ok(post(state, row)) };
-    let undone = state.adjustment(posted).ok_or(Refusal::AdjustmentNotFound)?.clone();
-    ways::check_undoing(state, posted, &undone.decisions)?;
-    for decided in &undone.decisions {
-        ways::undo(state, posted, row.id, decided);
-    }
-    store(state, Adjustment { status: AdjustmentStatus::Reversed, ..undone });
-    Ok(store(state, Adjustment { status: AdjustmentStatus::Posted, ..row }))
+    Ok(())
 }
 
 /// Proposes to reverse an adjustment, and returns the new, reversing adjustment.
@@ -208,7 +204,7 @@ pub(crate) fn reverse_adjustment(state: &mut State, command: &ReverseAdjustment)
         Adjustment { decisions, reverses: Some(posted.id), by: state.entry.actor_name(), ..new_adjustment(state, &[]) };
     posted.reversal = Some(row.id);
     state.accounting.balancing.adjustments.insert(posted.id, posted);
-    Ok(store(state, row))
+    Ok(propose(state, row))
 }
 
 /// Resolves a difference just reported by the file of `day`, if the agreement has an automatic resolution for it.
@@ -270,6 +266,7 @@ fn new_adjustment(state: &mut State, decisions: &[Decision]) -> Adjustment {
         reversal: None,
         by: String::new(),
         decided_by: String::new(),
+        approval: None,
         at: state.now,
     }
 }

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::reconciliation::Class;
 use crate::accounting::words::words;
-use crate::base::ids::{AdjustmentId, CallId, DifferenceId, Msisdn, OrderId, RunId, SpId};
+use crate::base::ids::{ActId, AdjustmentId, CallId, DifferenceId, Msisdn, OrderId, RunId, SpId};
 use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
@@ -261,6 +261,8 @@ pub struct Adjustment {
     pub by: String,
     /// The checker; empty if there is none.
     pub decided_by: String,
+    /// The approval request; `None` if no checker is needed.
+    pub approval: Option<ActId>,
     /// Log time of the last change.
     pub at: LogTime,
 }

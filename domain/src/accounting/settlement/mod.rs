@@ -26,7 +26,7 @@ use serde::{Deserialize, Serialize};
 use crate::accounting::counterparty::{Counterparty, PartyKey};
 use crate::accounting::lines::Sums;
 use crate::accounting::words::words;
-use crate::base::ids::{CallId, PayoutFileId, RunId, SettlementId};
+use crate::base::ids::{ActId, CallId, PayoutFileId, RunId, SettlementId};
 use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
@@ -101,6 +101,8 @@ pub struct Settlement {
     pub by: String,
     /// The checker; empty if there is none.
     pub decided_by: String,
+    /// The approval request; `None` if no checker is needed.
+    pub approval: Option<ActId>,
     /// Log time of the last change.
     pub at: LogTime,
     /// The calls of its payouts.

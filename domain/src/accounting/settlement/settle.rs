@@ -15,8 +15,8 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::ledger::LedgerAccount;
-use crate::staff::Act;
 use crate::staff::case::{Case, StaffCommand};
+use crate::staff::{Act, Name, Pending, waiting};
 use crate::state::State;
 use crate::state::journal::PostingReason;
 use crate::state::outcome::Outcome;
@@ -37,21 +37,6 @@ pub struct Settle {
 impl StaffCommand for Settle {
     fn case(&self, _: &State) -> Case {
         Case::new(Act::SettlementMake, &self.counterparty).after(json!({ "upto_day": self.upto_day.to_string() }))
-    }
-}
-
-/// The checker's decision on a settlement.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct DecideSettlement {
-    /// The settlement that was drawn.
-    pub settlement: SettlementId,
-    /// `false` rejects the settlement; the maker may also reject it.
-    pub approved: bool,
-}
-
-impl StaffCommand for DecideSettlement {
-    fn case(&self, _: &State) -> Case {
-        Case::new(Act::SettlementApprove, self.settlement).after(json!({ "approved": self.approved }))
     }
 }
 
@@ -107,6 +92,7 @@ fn blank(state: &State, party: &Party, kind: SettlementKind, day: BusinessDay) -
         payout_reference: None,
         by: String::new(),
         decided_by: String::new(),
+        approval: None,
         at: state.now,
         calls: Vec::new(),
         run_fees: Vec::new(),
@@ -153,27 +139,36 @@ pub(crate) fn settle(state: &mut State, command: &Settle) -> Result<Outcome, Ref
     let id = row.id;
     write::party_mut(state, &command.counterparty).last_settlement = Some(id);
     if row.payout + row.expected >= approval_from {
-        awaited::keep(state, row);
+        let approval = Some(waiting::open(state, Pending::Settlement(id), &approval_case(&row)));
+        awaited::keep(state, Settlement { approval, ..row });
     } else {
         approve(state, row);
     }
     Ok(Outcome::Settlement(id))
 }
 
-/// Approves or rejects a settlement.
+/// Describes a settlement to its checker and to the audit log.
+pub(crate) fn approval_case(row: &Settlement) -> Case {
+    let about = vec![row.id.to_string(), row.counterparty.to_string()];
+    Case { about, ..Case::new(Act::SettlementMake, row.id) }.after(json!({
+        "expected": row.expected.to_string(), "from_day": row.from_day.to_string(),
+        "payout": row.payout.to_string(), "upto_day": row.upto_day.to_string(),
+    }))
+}
+
+/// Applies the decision on a settlement's approval request.
 ///
 /// # Errors
-/// In this order: [`Refusal::SettlementNotFound`], [`Refusal::DecidedByMaker`], [`Refusal::SettlementOver`].
-pub(crate) fn decide_settlement(state: &mut State, command: &DecideSettlement) -> Result<Outcome, Refusal> {
-    let row = state.settlement(command.settlement).ok_or(Refusal::SettlementNotFound)?;
-    if command.approved && row.by == state.entry.actor_name() {
-        return Err(Refusal::DecidedByMaker);
-    }
-    if row.status != SettlementStatus::Drawn {
-        return Err(Refusal::SettlementOver);
-    }
-    let row = Settlement { decided_by: state.entry.actor_name(), ..row.clone() };
-    if command.approved {
+/// [`Refusal::SettlementNotFound`].
+pub(crate) fn decide_settlement(
+    state: &mut State,
+    id: SettlementId,
+    checker: Name,
+    approved: bool,
+) -> Result<(), Refusal> {
+    let row = state.settlement(id).ok_or(Refusal::SettlementNotFound)?;
+    let row = Settlement { decided_by: checker.to_string(), ..row.clone() };
+    if approved {
         approve(state, row);
     } else {
         let remaining = state
@@ -183,7 +178,7 @@ pub(crate) fn decide_settlement(state: &mut State, command: &DecideSettlement) -
         write::party_mut(state, &row.counterparty).last_settlement = last;
         awaited::keep(state, Settlement { status: SettlementStatus::Rejected, ..row });
     }
-    Ok(Outcome::Settlement(command.settlement))
+    Ok(())
 }
 
 /// Posts a settlement as it was drawn. Later suspense postings and adjustments are carried to the next one.

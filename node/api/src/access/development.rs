@@ -99,6 +99,8 @@ pub fn default_token(call: &PeerCall) -> Option<&'static str> {
     let operation = operation_of(&call.method, &call.path)?;
     let body = || serde_json::from_slice::<Value>(&call.body).unwrap_or_default();
     match operation.id.as_str() {
+        // `send` approves stored commands itself, so this is an award, an adjustment or a settlement.
+        "decide_act" => return Some("dev-finance-2"),
         "open_account" => return Some(CHANNEL.token),
         "top_up_account" => return (body()["method"] == "cash").then_some(AGENT.token),
         "close_account" => return (body()["pay_out"] == true).then_some(AGENT.token),
@@ -108,8 +110,7 @@ pub fn default_token(call: &PeerCall) -> Option<&'static str> {
     let Some(role) = act.rule().begins.iter().find(|role| **role != Role::Sp) else {
         return operation.is_open_to(Outsider::Replica).then_some("dev-node-1");
     };
-    let is_check = matches!(act, Act::ProductReview | Act::SpAdmit | Act::AwardDecide)
-        || matches!(act, Act::ReconApprove | Act::AgreementApprove | Act::SettlementApprove);
+    let is_check = matches!(act, Act::ProductReview | Act::SpAdmit);
     USERS.iter().filter(|user| user.role == *role).nth(usize::from(is_check)).map(|user| user.token)
 }
 

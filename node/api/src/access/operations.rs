@@ -172,8 +172,7 @@ impl Operation {
             None => (!self.is_open_to(Outsider::Nobody)).then_some("bearer"),
         };
         described.security = Some(scheme.into_iter().map(|name| SecurityRequirement::new(name, [""; 0])).collect());
-        // Endpoints that change accounting terms return the pending terms, and describe that response themselves.
-        if self.acts.iter().any(|act| !act.rule().approves.is_empty() && *act != AgreementMake) {
+        if self.acts.iter().any(|act| act.always_needs_approval()) {
             let pending = ResponseBuilder::new()
                 .description("Pending approval by a second user; nothing has changed yet")
                 .content("application/json", Content::new(Some(Ref::from_schema_name("ActTaken"))));

@@ -5,7 +5,6 @@ use crate::access::Route;
 mod alarms;
 mod balancing;
 mod cdrs;
-mod checker;
 mod custody;
 mod days;
 mod download;

@@ -199,8 +199,7 @@ fn complete_one(operation: &mut Operation, path: &str, changes: bool) {
         }
     }
     problem(operation, "400", "Malformed: `field` names what to blame", false);
-    // An approval may name the act that it decides.
-    if path.contains('{') || path.ends_with("/approval") {
+    if path.contains('{') {
         problem(operation, "404", "Not found", false);
     }
     problem(operation, "405", "The method is not allowed here; `Allow` names those that are", false);

@@ -51,8 +51,8 @@ pub struct ActBody {
     pub approvers: Vec<String>,
     /// The person who has decided.
     pub second: Option<String>,
-    /// The time at which it lapses undecided.
-    pub lapses_at: String,
+    /// The time at which the request expires undecided. Requests for awards, adjustments and settlements do not expire.
+    pub lapses_at: Option<String>,
     /// While it waits: the values that it would change.
     pub changes: Vec<ActChange>,
     /// While it waits: its postings in this province. Those that follow another's answer are not among them.
@@ -115,7 +115,7 @@ impl ActBody {
             reason: row.reason.clone(),
             approvers: names_of(&row.approvers),
             second: second.map(|name| name.to_string()),
-            lapses_at: row.lapses_at.to_string(),
+            lapses_at: row.lapses_at.map(|at| at.to_string()),
             ..Self::default()
         };
         let mut decision = state.check_decision(row, caller, true);
@@ -127,7 +127,7 @@ impl ActBody {
     }
 
     fn foresee(&mut self, state: &ProvinceState, row: &AskedAct) -> Result<(), Refusal> {
-        let preview = state.preview(row.maker, &row.verb())?;
+        let preview = state.preview(row)?;
         for record in preview.journal {
             let JournalBody::Posted { postings, .. } = record.body else { continue };
             for (account, amount) in postings {
@@ -210,7 +210,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let row = state.asked_act(id).filter(|row| may_see(caller, row));
     let row = row.ok_or_else(|| Problem::refused(Refusal::ActNotFound).of_path())?;
     let mut body = ActBody::of(&state, row, caller);
-    if let (Verb::ChangePerson(ask), ActStatus::Done(second, _)) = (&row.verb(), row.status)
+    if let (Some(Verb::ChangePerson(ask)), ActStatus::Done(second, _)) = (&row.verb(), row.status)
         && let PersonChange::Add(_, invitation) | PersonChange::Invite(invitation) = &ask.change
         && caller.actor == Actor::Person(second)
     {
@@ -255,7 +255,7 @@ pub(crate) async fn permit_group_change(
         api.context.propose(&CallerRequest { caller: call.caller.clone(), id }, Verb::PermitGroupChange(ask)).await?;
     if let Outcome::ActWaits(id) = reply.outcome {
         let state = api.context.replica.read_linearizable(Clone::clone).await.map_err(RequestError::from)?;
-        let is_later = |row: &AskedAct, at| matches!((&row.verb(), row.status), (Verb::PermitGroupChange(_), ActStatus::Done(_, then)) if then > at);
+        let is_later = |row: &AskedAct, at| matches!((&row.verb(), row.status), (Some(Verb::PermitGroupChange(_)), ActStatus::Done(_, then)) if then > at);
         let is_good = |at| state.now().ms_since(at) < PERMIT_MS && !state.asked_acts().any(|row| is_later(row, at));
         match state.asked_act(id).map(|row| row.status) {
             Some(ActStatus::Waiting) => {}

@@ -131,7 +131,7 @@ async fn reseal(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let work = move || {
         let waiting = state
             .asked_acts()
-            .filter(|row| row.status == ActStatus::Waiting && matches!(row.verb(), Verb::SetSpKey(_)));
+            .filter(|row| row.status == ActStatus::Waiting && matches!(row.verb(), Some(Verb::SetSpKey(_))));
         let (mut result, mut values) = (Resealed { waiting: waiting.count(), ..Resealed::default() }, Vec::new());
         for (slot, old) in state.sealed_values() {
             if values.len() == PAGE {

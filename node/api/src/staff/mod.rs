@@ -35,7 +35,8 @@ pub(super) fn routes() -> Vec<Route> {
     .collect()
 }
 
-async fn act(api: &ApiState, request: CallerRequest, command: Verb, secret: Option<String>) -> Answer {
+/// Proposes a staff command. Responds with 202 and the approval request if it needs a checker, otherwise with 200.
+pub(crate) async fn act(api: &ApiState, request: CallerRequest, command: Verb, secret: Option<String>) -> Answer {
     let mut reply = api.context.propose(&request, command).await?;
     if !matches!(reply.outcome, Outcome::ActWaits(_)) {
         reply = accepted(reply).map_err(crate::accounts::of_path)?;

@@ -105,11 +105,11 @@ async fn a_large_prize_is_taxed_and_two_people_give_it() {
 
     let asked = shop.post("/v1/awards", "award", award(&sp, &order, "L-1", "30.01")).await.is(201).json();
     assert_eq!((&asked["status"], &asked["tax"]), (&json!("awaiting_approval"), &json!("6.00")));
-    let path = format!("/v1/awards/{}/decision", asked["award_id"].as_str().unwrap());
+    let path = format!("/v1/acts/{}/decision", asked["act_id"].as_str().unwrap());
     let decide = |key: &'static str, token: &'static str| shop.post_as(token, &path, key, json!({"approved": true}));
     decide("same", "dev-finance").await.problem(422, "decided_by_maker");
     decide("boss", "dev-finance-2").await.is(200);
-    decide("late", "dev-finance-2").await.problem(422, "wrong_award_status");
+    decide("late", "dev-finance-2").await.problem(422, "act_decided");
     // What was said first is said again, although it has been paid since.
     let again = shop.post("/v1/awards", "award", award(&sp, &order, "L-1", "30.01")).await.is(201).json();
     assert_eq!(again, asked);

@@ -14,7 +14,7 @@ use crate::request_error::RequestError;
 pub(crate) async fn resolve(context: &Context, reply: Reply) -> Result<Reply, RequestError> {
     let (Outcome::ActWaits(act), true) = (&reply.outcome, reply.replayed) else { return Ok(reply) };
     let result = |state: &State| result_of(state, *act, reply.index);
-    let order = context.replica.read_linearizable(|state| order_of(&state.asked_act(*act)?.verb())).await?;
+    let order = context.replica.read_linearizable(|state| order_of(&state.asked_act(*act)?.verb()?)).await?;
     let result = match order {
         Some(order) => context.replica.read_linearizable_about(order, result).await?,
         None => context.replica.read(result),
@@ -36,7 +36,7 @@ fn order_of(verb: &Verb) -> Option<OrderId> {
 /// index of the request.
 fn result_of(state: &State, act: ActId, requested_at: u64) -> Option<(Outcome, u64)> {
     let row = state.asked_act(act)?;
-    let (ActStatus::Done(_, approved_at), verb) = (row.status, row.verb()) else { return None };
+    let (ActStatus::Done(_, approved_at), Some(verb)) = (row.status, row.verb()) else { return None };
     if let Some(order) = order_of(&verb) {
         let (_, approval) = state.approvals_of(order).find(|(id, _)| *id == act)?;
         let Verb::RefundOrder(request) = verb else { return Some((Outcome::Order(order), approval.index)) };
@@ -54,13 +54,8 @@ fn result_of(state: &State, act: ActId, requested_at: u64) -> Option<(Outcome, u
         }
         Verb::SetSpKey(request) => Outcome::Sp(request.sp),
         Verb::FundPool(request) => Outcome::Pool { sp: request.sp, balance: state.prize_pool(request.sp) },
-        // The handler of a group change reads the approval itself, and terms have approval endpoints of their own.
-        Verb::PermitGroupChange(_)
-        | Verb::SetAgreement(_)
-        | Verb::SetFeePlan(_)
-        | Verb::SetAccountingPolicy(_)
-        | Verb::SetLayout(_)
-        | Verb::SetPayoutAccount(_) => return None,
+        // The handler of a group change reads the approval itself.
+        Verb::PermitGroupChange(_) => return None,
         _ => Outcome::Done,
     };
     Some((outcome, requested_at))

@@ -2,7 +2,7 @@
 
 use mpss_api_types::{Client, Response};
 use mpss_domain::accounting::terms::CustodyAccount;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::command_line::Failure;
 
@@ -24,19 +24,9 @@ pub(super) fn custody_account() -> CustodyAccount {
 pub(crate) async fn enter(caller: &Client, nodes: &[String], sp: &str) -> Result<Option<Response>, Failure> {
     const POLICY: &str = "/v1/accounting-policy";
     let account = json!({ "bank": BANK, "number": number_of(sp) });
-    let mut response = change(caller, nodes, &format!("/v1/sps/{sp}/payout-account"), account).await?;
+    let mut response = caller.put(nodes, &format!("/v1/sps/{sp}/payout-account"), &account).await?;
     if response.is_success() && caller.get(nodes, POLICY).await?.body["custody_account"]["name"] == "" {
-        response = change(caller, nodes, POLICY, json!({ "custody_account": custody_account() })).await?;
+        response = caller.put(nodes, POLICY, &json!({ "custody_account": custody_account() })).await?;
     }
     Ok(Some(response).filter(|response| response.code() != "not_yet"))
-}
-
-/// Requests a change as one staff user and approves it as another.
-async fn change(caller: &Client, nodes: &[String], path: &str, body: Value) -> Result<Response, Failure> {
-    let requested = caller.put(nodes, path, &body).await?;
-    if !requested.is_success() {
-        return Ok(requested);
-    }
-    let approval = json!({ "decision": "approve" });
-    Ok(caller.post(nodes, &format!("{path}/approval"), &approval).await?)
 }

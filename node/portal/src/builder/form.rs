@@ -176,10 +176,6 @@ impl Form {
         self.with(label, "", "approve")
     }
 
-    pub(crate) fn rejecting(self, label: &str) -> Self {
-        self.with(label, "quiet", "reject")
-    }
-
     /// Collapses the form behind `opener`, and adds `consequence` and a submit button with the same label.
     pub(crate) fn confirm(self, opener: &'static str, consequence: &str) -> Self {
         Self { confirmation: Some((opener, consequence.to_owned())), ..self }.with(opener, "danger", "")

@@ -8,7 +8,6 @@ use mpss_domain::staff::Act;
 use serde::Deserialize;
 use serde_json::json;
 
-use super::approvals;
 use super::console::Console;
 use super::labels::Labelled;
 use crate::builder::{Cell, Field, Form, Table};
@@ -106,9 +105,8 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResult {
     page.table(decisions);
 
     let waits = |id| console.state.adjustment(id).is_some_and(|other| other.status == AdjustmentStatus::Proposed);
-    if waits(row.id) && console.request.can(Act::ReconApprove) {
-        approvals::add_decision_form(console, &mut page, Form::post(here), &row.by);
-    } else if (row.status, row.reverses) == (AdjustmentStatus::Posted, None)
+    console.add_approval_link(&mut page, row.approval);
+    if (row.status, row.reverses) == (AdjustmentStatus::Posted, None)
         && !row.reversal.is_some_and(waits)
         && console.request.can(Act::ReconAdjust)
     {
@@ -121,14 +119,6 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResult {
         page.form(form.confirm(console.t("申请冲销", "Request reversal"), consequence));
     }
     Ok(page.render(problem))
-}
-
-pub(super) async fn decide(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::ReconApprove).await?;
-    match console.decide("adjustments", request.id()).await {
-        Ok(()) => Ok(request.redirect(&format!("{ADJUSTMENTS}/{}", request.id()))),
-        Err(problem) => render(&console, Some(&problem)),
-    }
 }
 
 pub(super) async fn reverse(request: PageRequest) -> PageResult {

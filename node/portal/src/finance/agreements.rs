@@ -67,7 +67,7 @@ const FIELDS: &[(&str, &str, &str)] = &[
 ];
 
 /// Returns the label of a field, falling back to its API name.
-pub(super) fn name(console: &Console<'_>, field: &str) -> Cell {
+pub(crate) fn name(console: &Console<'_>, field: &str) -> Cell {
     if let Some(class) = field.strip_prefix("auto.").and_then(Class::named) {
         return Cell::text(format!("{}{}", console.t("自动处理：", "Automatic: "), class.label(console.lang)));
     }
@@ -83,7 +83,7 @@ pub(super) fn name(console: &Console<'_>, field: &str) -> Cell {
 }
 
 /// Formats a field's value as an amount, a percentage or a label.
-pub(super) fn value(console: &Console<'_>, field: &str, value: &str) -> Cell {
+pub(crate) fn value(console: &Console<'_>, field: &str, value: &str) -> Cell {
     let word = match (field, value) {
         (_, "true") => Some(console.t("是", "Yes")),
         (_, "false") => Some(console.t("否", "No")),
@@ -139,8 +139,8 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Act::AccountingRead).await?;
     let mut page = console.nav_page(AGREEMENTS);
     page.hint(console.t(
-        "协议、费率和收款账户通过接口提交（如 PUT /v1/agreements/bank），由他人在“财务复核”中复核后生效。",
-        "Agreements, fee plans and payout accounts are submitted through the API (for example PUT /v1/agreements/bank). They take effect once another user approves them under “Approvals”.",
+        "协议、费率和收款账户通过接口提交（如 PUT /v1/agreements/bank），由他人在“待复核”中复核后生效。",
+        "Agreements, fee plans and payout accounts are submitted through the API (for example PUT /v1/agreements/bank). They take effect once another user approves them under “Pending approvals”.",
     ));
     let sps = console.state.sps().map(|sp| Counterparty::Sp(sp.id));
     let agreed = console.state.agreements().map(|terms| terms.counterparty.clone());

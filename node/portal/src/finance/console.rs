@@ -8,16 +8,16 @@ use axum::response::Response;
 use mpss_api::ApiProblem;
 use mpss_api_types::Request;
 use mpss_domain::accounting::Counterparty;
-use mpss_domain::staff::Act;
-use mpss_domain::{BusinessDay, LogTime, Refusal, SpId, State};
+use mpss_domain::staff::{Act, ActStatus};
+use mpss_domain::{ActId, BusinessDay, LogTime, SpId, State};
 use mpss_http::percent::encoded;
-use serde::de::{DeserializeOwned, IgnoredAny};
-use serde_json::{Value, json};
+use serde::de::DeserializeOwned;
+use serde_json::Value;
 
 use crate::builder::{Cell, PageBuilder};
 use crate::lang::Lang;
 use crate::request::{ErrorPage, PageRequest, PageResult};
-use crate::routes::FINANCE_NAV;
+use crate::routes::{FINANCE_NAV, PENDING_APPROVALS};
 
 /// Context of one request for an accounting page.
 pub(crate) struct Console<'a> {
@@ -84,7 +84,7 @@ impl<'a> Console<'a> {
 
     /// Returns true if the signed-in user is the maker `by`.
     pub(super) fn is_maker(&self, by: &str) -> bool {
-        self.name.eq_ignore_ascii_case(by)
+        self.name == by
     }
 
     pub(crate) fn sp_name(&self, sp: SpId) -> String {
@@ -125,10 +125,17 @@ impl<'a> Console<'a> {
         self.request.api().call(Request::at("POST", path).with_key(self.key(path)?).json(body)).await
     }
 
-    /// Posts the form's `decision` for item `id` of the API collection `of`.
-    pub(super) async fn decide(&self, of: &str, id: &str) -> Result<(), ApiProblem> {
-        let body = json!({ "decision": self.request.form.get("decision") });
-        self.change(&[of, id, "decision"], body).await.map(|IgnoredAny| ())
+    /// Adds a link to the pending approval request `id`, if there is one.
+    pub(super) fn add_approval_link(&self, page: &mut PageBuilder<'_>, id: Option<ActId>) {
+        let Some(row) = id.and_then(|id| self.state.asked_act(id)).filter(|row| row.status == ActStatus::Waiting)
+        else {
+            return;
+        };
+        if self.is_maker(&row.maker.to_string()) {
+            page.note(self.t("该事项由您提交，须由他人复核。", "You submitted this, so another user must approve it."));
+        }
+        let label = self.t("查看复核申请", "Open the approval request");
+        page.links(vec![Cell::text(label).link(format!("{PENDING_APPROVALS}#{}", row.id))]);
     }
 
     /// Streams a file from the API as an attachment called `name`.
@@ -148,13 +155,8 @@ impl<'a> Console<'a> {
     }
 }
 
-/// Converts a refusal into the API's problem document.
-pub(super) fn refusal_problem(refusal: Refusal) -> ApiProblem {
-    mpss_http::Problem::refused(refusal).into()
-}
-
 /// Returns the ids selected in the submitted form. Fails if there are none.
-pub(super) fn selected_ids(request: &PageRequest) -> Result<Vec<&str>, ApiProblem> {
+pub(crate) fn selected_ids(request: &PageRequest) -> Result<Vec<&str>, ApiProblem> {
     let none = || ApiProblem {
         status: 400,
         code: "missing_field".to_owned(),

@@ -7,13 +7,12 @@
 use axum::routing::{get, post};
 
 use crate::routes::{
-    ADJUSTMENTS, AGREEMENTS, APPROVALS, BOTH, CDR_FILES, CUSTODY, DAYS, DIFFERENCES, GET, OVERVIEW, POST, Pages,
-    REPORTS, SETTLEMENTS, SUSPENSE,
+    ADJUSTMENTS, AGREEMENTS, BOTH, CDR_FILES, CUSTODY, DAYS, DIFFERENCES, GET, OVERVIEW, POST, Pages, REPORTS,
+    SETTLEMENTS, SUSPENSE,
 };
 
 mod adjustment;
 pub(crate) mod agreements;
-mod approvals;
 pub(crate) mod balance;
 mod cdr_files;
 pub(crate) mod console;
@@ -46,20 +45,16 @@ pub(crate) fn pages() -> Pages {
         ("/finance/differences/upload", post(differences::upload_file), POST),
         ("/finance/differences/{id}", get(difference::show).post(difference::decide), BOTH),
         (ADJUSTMENTS, get(adjustment::list), GET),
-        ("/finance/differences/adjustments/{id}", get(adjustment::show).post(adjustment::decide), BOTH),
+        ("/finance/differences/adjustments/{id}", get(adjustment::show), GET),
         ("/finance/differences/adjustments/{id}/reversal", post(adjustment::reverse), POST),
         ("/finance/differences/orders/{id}", get(order::show), GET),
-        (APPROVALS, get(approvals::show), GET),
-        ("/finance/approvals/adjustments", post(approvals::adjustments), POST),
-        ("/finance/approvals/settlements", post(approvals::settlements), POST),
-        ("/finance/approvals/terms", post(approvals::terms), POST),
         (SUSPENSE, get(suspense::show), GET),
         (SETTLEMENTS, get(settlements::show), GET),
         ("/finance/settlements/with/{id}", get(balance::show).post(balance::create_settlement), BOTH),
         ("/finance/settlements/payouts", post(payouts::instruct), POST),
         ("/finance/settlements/payouts/{id}", get(payouts::show), GET),
         ("/finance/settlements/payouts/{id}/file", get(payouts::file), GET),
-        ("/finance/settlements/{id}", get(statement::show).post(statement::decide), BOTH),
+        ("/finance/settlements/{id}", get(statement::show), GET),
         ("/finance/settlements/{id}/payout", post(statement::record_payout), POST),
         ("/finance/settlements/{id}/file", get(statement::file), GET),
         (DAYS, get(days::list), GET),

@@ -8,15 +8,14 @@ use mpss_domain::BusinessDay;
 use mpss_domain::accounting::balancing::DifferenceStatus;
 use mpss_domain::accounting::reconciliation::RunStatus;
 use mpss_domain::accounting::{Alarm, AlarmCode, Counterparty};
-use mpss_domain::staff::Act;
+use mpss_domain::staff::{Act, ActStatus, AskedAct, Role};
 
-use super::approvals::PendingApprovals;
 use super::console::Console;
 use super::labels::Labelled;
 use super::{days, payouts, run, settlements, upload};
 use crate::builder::{Cell, PageBuilder, Table, Tone};
 use crate::request::{PageRequest, PageResult};
-use crate::routes::{APPROVALS, CDR_FILES, CUSTODY, DAYS, DIFFERENCES, OVERVIEW, RUNS, SETTLEMENTS, SUSPENSE};
+use crate::routes::{CDR_FILES, CUSTODY, DAYS, DIFFERENCES, OVERVIEW, PENDING_APPROVALS, RUNS, SETTLEMENTS, SUSPENSE};
 
 /// Number of days in the grid, including the open day.
 const GRID_DAYS: u32 = 7;
@@ -29,7 +28,8 @@ pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> axu
     let (state, today) = (&console.state, console.today());
     let mut page = console.page(&console.t(format!("工作台 · {today}"), format!("Overview · {today}")), OVERVIEW);
     upload::explain(console, &mut page, problem);
-    let pending = PendingApprovals::of(state);
+    let is_pending = |row: &&AskedAct| row.status == ActStatus::Waiting && row.approvers.contains(&Role::Finance);
+    let makers: Vec<_> = state.asked_acts().filter(is_pending).map(|row| row.maker.to_string()).collect();
     let payable = payouts::payable(state).map(|row| row.payout).sum();
     page.figures(vec![
         (
@@ -37,12 +37,12 @@ pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> axu
             Cell::count(state.open_differences().count()).link(DIFFERENCES),
         ),
         (console.t("挂账余额", "Suspense balance"), super::suspense::balance(console).link(SUSPENSE)),
-        (console.t("待复核", "Pending approval"), Cell::count(pending.makers().len()).link(APPROVALS)),
+        (console.t("待复核", "Pending approval"), Cell::count(makers.len()).link(PENDING_APPROVALS)),
         (console.t("待出款", "Pending payouts"), Cell::money(payable).link(SETTLEMENTS)),
     ]);
 
     add_alarms(console, &mut page);
-    add_tasks(console, &mut page, &pending);
+    add_tasks(console, &mut page, &makers);
     add_grid(console, &mut page);
     if console.request.can(Act::ReconUpload) {
         page.heading(console.t("上传对账文件", "Upload a reconciliation file"));
@@ -91,9 +91,9 @@ fn alarm_subject(console: &Console<'_>, alarm: &Alarm) -> String {
     text.split(' ').map(named).collect::<Vec<_>>().join(" ")
 }
 
-/// Adds the user's own tasks and those waiting on others.
-fn add_tasks(console: &Console<'_>, page: &mut PageBuilder<'_>, pending: &PendingApprovals<'_>) {
-    let (state, makers) = (&console.state, pending.makers());
+/// Adds the user's own tasks and those waiting on others. `makers` has the maker of each request that finance may approve.
+fn add_tasks(console: &Console<'_>, page: &mut PageBuilder<'_>, makers: &[String]) {
+    let state = &console.state;
     let own = makers.iter().filter(|by| console.is_maker(by)).count();
     let undecided =
         state.open_differences().filter(|row| row.status != DifferenceStatus::Proposed && row.claim_due.is_none());
@@ -101,9 +101,9 @@ fn add_tasks(console: &Console<'_>, page: &mut PageBuilder<'_>, pending: &Pendin
     let due = state.parties().filter(|party| settlements::is_due(console, &party.counterparty)).count();
     let lines = [
         (
-            Some(Act::ReconApprove),
-            console.t("复核调账、结算单和协议变更", "Approve adjustments, settlements and agreements"),
-            APPROVALS,
+            Some(Act::ReconAdjust),
+            console.t("复核待审事项", "Decide pending approvals"),
+            PENDING_APPROVALS,
             makers.len() - own,
         ),
         (Some(Act::ReconAdjust), console.t("处理差错", "Resolve differences"), DIFFERENCES, undecided.count()),
@@ -114,7 +114,7 @@ fn add_tasks(console: &Console<'_>, page: &mut PageBuilder<'_>, pending: &Pendin
             SETTLEMENTS,
             payouts::payable(state).count(),
         ),
-        (None, console.t("我已提交，等待他人复核", "Submitted by me, pending approval"), APPROVALS, own),
+        (None, console.t("我已提交，等待他人复核", "Submitted by me, pending approval"), PENDING_APPROVALS, own),
         (None, console.t("已追讨，等待对方补款", "Claimed, awaiting counterparty payment"), SUSPENSE, claims),
         (
             None,

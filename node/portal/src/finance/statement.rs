@@ -12,7 +12,6 @@ use mpss_domain::staff::Act;
 use serde::de::IgnoredAny;
 use serde_json::json;
 
-use super::approvals;
 use super::console::Console;
 use super::labels::Labelled;
 use crate::builder::{Cell, Form, PageBuilder, ROWS, Table};
@@ -205,9 +204,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 async fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResult {
     let row = console.lookup(|state, id| state.settlement(id))?;
     let (mut page, here) = (head(console, row), format!("{SETTLEMENTS}/{}", row.id));
-    if row.status == SettlementStatus::Drawn && console.request.can(Act::SettlementApprove) {
-        approvals::add_decision_form(console, &mut page, Form::post(&here), &row.by);
-    }
+    console.add_approval_link(&mut page, row.approval);
     add_lines(console, &mut page, row).await?;
 
     if console.request.can(Act::PayoutRelease) && row.payout.is_positive() {
@@ -230,24 +227,14 @@ async fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResu
     Ok(page.render(problem))
 }
 
-/// Redirects to the statement after a change, or renders it with the error.
-async fn after(console: &Console<'_>, changed: Result<(), ApiProblem>) -> PageResult {
-    match changed {
-        Ok(()) => Ok(console.request.redirect(&format!("{SETTLEMENTS}/{}", console.request.id()))),
-        Err(problem) => render(console, Some(&problem)).await,
-    }
-}
-
-pub(super) async fn decide(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Act::SettlementApprove).await?;
-    after(&console, console.decide("settlements", request.id()).await).await
-}
-
 pub(super) async fn record_payout(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Act::PayoutRelease).await?;
     let result =
         console.change(&["settlements", request.id(), "payout"], json!({ "result": request.form.get("result") })).await;
-    after(&console, result.map(|IgnoredAny| ())).await
+    match result {
+        Ok(IgnoredAny) => Ok(request.redirect(&format!("{SETTLEMENTS}/{}", request.id()))),
+        Err(problem) => render(&console, Some(&problem)).await,
+    }
 }
 
 pub(super) async fn file(request: PageRequest) -> PageResult {

@@ -4,12 +4,15 @@ use mpss_api::{ActBody, ApiProblem};
 use mpss_api_types::Request;
 use mpss_domain::staff::Act;
 use serde::de::IgnoredAny;
+use mpss_domain::{AdjustmentId, SettlementId};
 use serde_json::json;
 
 use crate::builder::{Cell, Form, PageBuilder, Table};
+use crate::finance::agreements;
+use crate::finance::console::{Console, selected_ids};
 use crate::labels::label;
 use crate::request::{PageRequest, PageResult};
-use crate::routes::PENDING_APPROVALS;
+use crate::routes::{ADJUSTMENTS, PENDING_APPROVALS, SETTLEMENTS};
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     render(&request, None).await
@@ -39,8 +42,25 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     if approvals.is_empty() {
         page.empty_state(request.t("暂无待复核事项。", "Nothing is awaiting approval."));
     }
+    let is_of_terms = |approval: &ActBody| approval.act == Act::AgreementMake.rule().name;
+    let console = match approvals.iter().any(is_of_terms) {
+        true => Console::open(request, Act::AccountingRead).await.ok(),
+        false => None,
+    };
     for approval in &approvals {
-        page.card(&approval.act_id, |page| add_request(request, page, approval));
+        let console = console.as_ref().filter(|_| is_of_terms(approval));
+        page.card(&approval.act_id, |page| add_request(request, console, page, approval));
+    }
+    // The form carries the ids, so that requests made after rendering are not approved.
+    let routine = approvals.iter().filter(|approval| approval.refusal.is_none() && finance_page(approval).is_some());
+    let ids: Vec<_> = routine.map(|approval| &approval.act_id).collect();
+    if ids.len() > 1 {
+        let count = ids.len();
+        let label = request.t(
+            format!("通过本页全部 {count} 项调账和结算单"),
+            format!("Approve all {count} adjustments and settlements on this page"),
+        );
+        page.form(Form::post(PENDING_APPROVALS).hidden("id", ids).approving(&label));
     }
     if let Some(last) = approvals.get(ActBody::PAGE - 1) {
         page.links(vec![
@@ -54,27 +74,47 @@ fn title<'a>(request: &PageRequest, approval: &'a ActBody) -> &'a str {
     Act::named(&approval.act).map_or(&approval.act, |act| request.t(act.rule().zh, act.rule().en))
 }
 
-/// Adds one approval request: its changes, postings and SMS messages, and the decision forms.
-fn add_request(request: &PageRequest, page: &mut PageBuilder<'_>, approval: &ActBody) {
+/// Returns the page of the adjustment or settlement that awaits this approval.
+fn finance_page(approval: &ActBody) -> Option<String> {
+    let id = approval.about.first()?;
+    let adjustment = id.parse::<AdjustmentId>().map(|_| ADJUSTMENTS);
+    let pages = adjustment.or_else(|_| id.parse::<SettlementId>().map(|_| SETTLEMENTS)).ok()?;
+    Some(format!("{pages}/{id}"))
+}
+
+/// Adds one approval request: its changes, postings and SMS messages, and the decision forms. With a `console`, the
+/// changes are formatted as terms of an agreement.
+fn add_request(request: &PageRequest, console: Option<&Console<'_>>, page: &mut PageBuilder<'_>, approval: &ActBody) {
     page.heading(title(request, approval));
     let mut facts = vec![
         (request.t("发起人", "Requested by"), Cell::text(&approval.who)),
         (request.t("事由", "Reason"), Cell::text(&approval.reason)),
-        (request.t("操作对象", "Subject"), Cell::text(approval.about.join(" · "))),
+        (
+            request.t("操作对象", "Subject"),
+            finance_page(approval).into_iter().fold(Cell::text(approval.about.join(" · ")), Cell::link),
+        ),
     ];
     for posting in &approval.postings {
         let side = if posting.amount.starts_with('-') { request.t("贷", "Credit") } else { request.t("借", "Debit") };
         facts.push((side, Cell::yuan(posting.amount.trim_start_matches('-')).caption(&posting.account)));
     }
     facts.extend(approval.texts.iter().map(|text| (request.t("短信", "SMS"), Cell::text(text))));
-    facts.push((request.t("有效期至", "Expires"), Cell::timestamp(&approval.lapses_at)));
+    facts.extend(approval.lapses_at.iter().map(|at| (request.t("有效期至", "Expires"), Cell::timestamp(at))));
     facts.push((request.t("申请编号", "Request ID"), Cell::text(&approval.act_id)));
     page.facts(facts);
     if !approval.changes.is_empty() {
         let headings = [request.t("字段", "Field"), request.t("变更前", "Current"), request.t("变更后", "Proposed")];
         let mut table = Table::new(headings).side_by_side();
         for change in &approval.changes {
-            table.row([&change.field, &change.before, &change.after].map(Cell::text));
+            let (field, before, after) = (&change.field, &change.before, &change.after);
+            table.row(match console {
+                Some(console) => [
+                    agreements::name(console, field),
+                    agreements::value(console, field, before),
+                    agreements::value(console, field, after),
+                ],
+                None => [field, before, after].map(Cell::text),
+            });
         }
         page.table(table);
     }
@@ -97,5 +137,20 @@ pub(super) async fn decide(request: PageRequest) -> PageResult {
     match request.api().call(Request::at("POST", &["acts", request.id(), "decision"]).with_key(key).json(body)).await {
         Ok(IgnoredAny) => Ok(request.redirect(&format!("{PENDING_APPROVALS}?decided={}", request.id()))),
         Err(problem) => render(&request, Some(&problem)).await,
+    }
+}
+
+/// Approves each listed request independently. A refusal does not block the others; the first one is shown.
+pub(super) async fn approve_all(request: PageRequest) -> PageResult {
+    let name = request.staff_name().ok_or_else(|| request.not_signed_in())?;
+    let (body, mut first_refusal) = (json!({ "approved": true }), None);
+    for id in request.or_error_page(selected_ids(&request))? {
+        let key = request.or_error_page(request.idempotency_key(&format!("{name} {id}")))?;
+        let result: Result<IgnoredAny, _> = request.api().post(&["acts", id, "decision"], &key, Some(&body)).await;
+        first_refusal = first_refusal.or(result.err());
+    }
+    match first_refusal {
+        None => Ok(request.redirect(PENDING_APPROVALS)),
+        Some(problem) => render(&request, Some(&problem)).await,
     }
 }

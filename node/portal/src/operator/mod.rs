@@ -20,7 +20,7 @@ pub(crate) fn pages() -> Pages {
         ("/operator/company", get(sso::begin), GET),
         (sso::BACK, get(sso::back), GET),
         ("/operator/enrol", get(enrol::show).post(enrol::submit), BOTH),
-        (PENDING_APPROVALS, get(approvals::show), GET),
+        (PENDING_APPROVALS, get(approvals::show).post(approvals::approve_all), BOTH),
         ("/operator/waiting/{id}", post(approvals::decide), POST),
     ]
 }

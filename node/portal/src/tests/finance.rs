@@ -4,12 +4,13 @@ use mpss_core::supervision::Tree;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::reconciliation::{Class, RunStatus};
 use mpss_domain::accounting::terms::{Agreement, Authority};
-use mpss_domain::staff::Actor;
+use mpss_domain::staff::{ActStatus, Actor};
 use mpss_domain::{BusinessDay, DifferenceId, OrderId};
 
 use super::staff::sign_in;
 use super::*;
 
+const QUEUE: &str = "/operator/waiting";
 const MULTIPART: &str = "multipart/form-data; boundary=cut";
 
 /// Fixture: a merchant with three orders of 1.00 yesterday. Its file is authoritative, and the approval threshold is
@@ -101,11 +102,16 @@ impl Site {
         let (by, verb) = (Actor::Person("cai".parse().unwrap()), Verb::SetAgreement(terms.into()));
         self.trial.propose(mpss_domain::Command::staff(by, verb)).await;
         let mut checker = self.person("jin").await;
-        let waiting = checker.get("/finance/approvals").await;
-        let decision = [("id", &*waiting.field("id")), ("decision", "approve")];
-        let approved = checker.submit("/finance/approvals", "/finance/approvals/terms", &decision).await;
-        assert_eq!(approved.location, "/finance/approvals", "{}", approved.text);
+        let waiting = checker.get(QUEUE).await;
+        let approved = checker.approve(&self.pending_requests()[0]).await;
+        assert_eq!(approved.status, StatusCode::SEE_OTHER, "{}", approved.text);
         waiting.text
+    }
+
+    /// Returns the ids of the pending approval requests.
+    fn pending_requests(&self) -> Vec<String> {
+        let state = self.trial.context.replica.view();
+        state.asked_acts().filter(|row| row.status == ActStatus::Waiting).map(|row| row.id.to_string()).collect()
     }
 
     async fn person(&self, name: &str) -> Browser<'_> {
@@ -123,6 +129,10 @@ fn multipart(fields: &[(&str, &str)]) -> String {
 }
 
 impl Browser<'_> {
+    async fn approve(&mut self, request: &str) -> PageResponse {
+        self.submit(QUEUE, &format!("{QUEUE}/{request}"), &[("decision", "approve")]).await
+    }
+
     /// Loads `page`, then posts `fields` and `file` to `path` as a multipart form.
     async fn upload(&mut self, page: &str, path: &str, fields: &[(&str, &str)], file: &str) -> PageResponse {
         let shown = self.get(page).await;
@@ -165,20 +175,26 @@ async fn difference_shows_both_sides_and_resolution_needs_checker() {
     let sent = [("form_token", &*token), ("request_id", &id), ("way", "write_off"), ("note", "a typing error")];
     let (adjustment, again) = (maker.post(&page, &sent).await.location, maker.post(&page, &sent).await.location);
     assert_eq!((fixture.read(|state| state.adjustments().count()), &again), (1, &adjustment), "sent twice, made once");
-    assert!(!maker.assert_contains(&adjustment, &["Withdraw"]).await.contains("value=\"approve\""));
-    let refused = maker.submit(&adjustment, &adjustment, &[("decision", "approve")]).await;
+    let request = &fixture.site.pending_requests()[0];
+    maker.assert_contains(&adjustment, &["another user must approve", &format!("{QUEUE}#{request}")]).await;
+    assert!(!maker.assert_contains(QUEUE, &["value=\"reject\""]).await.contains("value=\"approve\""));
+    let refused = maker.approve(request).await;
     assert!(refused.text.contains("data-code=\"decided_by_maker\""), "{}", refused.text);
     maker.assert_contains("/finance", &["Submitted by me"]).await;
     assert_eq!(fixture.suspense(), -220);
 
-    checker.assert_contains("/finance/approvals", &["Approve: ¥2.50"]).await;
-    let decision = [("id", adjustment.rsplit('/').next().unwrap()), ("decision", "approve")];
-    checker.submit("/finance/approvals", "/finance/approvals/adjustments", &decision).await;
+    checker.assert_contains(QUEUE, &["¥2.50", "a typing error", &adjustment]).await;
+    checker.approve(request).await;
     assert_eq!(fixture.suspense(), 30);
-    let reversal =
-        maker.submit(&adjustment, &format!("{adjustment}/reversal"), &[("note", "it was right")]).await.location;
-    checker.submit(&reversal, &reversal, &[("decision", "approve")]).await;
-    assert_eq!(fixture.suspense(), -220);
+
+    // A reversal and a settlement are approved together.
+    maker.submit(&adjustment, &format!("{adjustment}/reversal"), &[("note", "it was right")]).await;
+    let balance = format!("/finance/settlements/with/{}", encoded(&fixture.with.to_string()));
+    maker.submit(&balance, &balance, &[("upto_day", &fixture.day.to_string())]).await;
+    checker.assert_contains(QUEUE, &["Approve all 2 "]).await;
+    let requests = fixture.site.pending_requests();
+    checker.submit(QUEUE, QUEUE, &[("id", &requests[0]), ("id", &requests[1])]).await;
+    assert_eq!((fixture.suspense(), fixture.site.pending_requests().len()), (-220, 0));
 }
 
 #[tokio::test(start_paused = true)]
@@ -239,7 +255,7 @@ async fn merchant_sees_only_own_settlements() {
     maker.assert_contains("/finance/settlements", &["Ready to settle"]).await;
     let balance = format!("/finance/settlements/with/{}", encoded(&fixture.with.to_string()));
     let statement = maker.submit(&balance, &balance, &[("upto_day", &fixture.day.to_string())]).await.location;
-    fixture.site.person("jin").await.submit(&statement, &statement, &[("decision", "approve")]).await;
+    fixture.site.person("jin").await.approve(&fixture.site.pending_requests()[0]).await;
     maker.assert_contains("/finance/settlements", &["No usable account"]).await;
 
     let own = statement.replace("/finance/settlements", "/sp/settlement");
@@ -270,18 +286,8 @@ async fn finance_pages_are_read_only_for_auditors_and_hidden_from_others() {
     let fixture = Box::pin(Fixture::open()).await;
     let (run, differences) = fixture.upload_mismatched_file(&mut fixture.site.person("cai").await).await;
     let (mut auditor, with) = (fixture.site.person("shen").await, encoded(&fixture.with.to_string()));
-    let lists = [
-        "",
-        "/differences",
-        "/approvals",
-        "/suspense",
-        "/settlements",
-        "/days",
-        "/cdr-files",
-        "/custody",
-        "/terms",
-        "/reports",
-    ];
+    let lists =
+        ["", "/differences", "/suspense", "/settlements", "/days", "/cdr-files", "/custody", "/terms", "/reports"];
     let single = [
         format!("/differences/{}", differences[0]),
         format!("/days/{}", fixture.day),

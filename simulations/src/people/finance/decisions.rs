@@ -4,8 +4,8 @@
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::balancing::{Decision, Way};
 use mpss_domain::accounting::reconciliation::Class;
-use mpss_domain::command::{Adjust, DecideAdjustment, DecideSettlement, ReverseAdjustment, Settle};
-use mpss_domain::{BusinessDay, Outcome, Verb};
+use mpss_domain::command::{Adjust, DecideAct, ReverseAdjustment, Settle};
+use mpss_domain::{ActId, BusinessDay, Outcome, State, Verb};
 use mpss_runtime::Clock;
 
 use super::{CHECKER, FinanceDesk, MAKER};
@@ -30,13 +30,15 @@ impl FinanceDesk {
             let decisions = vec![Decision { difference, way, note: "looked at".to_owned(), sp }];
             let asked = self.ask_as(MAKER, &key, Verb::Adjust(Adjust { decisions })).await;
             let Some(Outcome::Adjustment(adjustment)) = asked else { continue };
-            let word = |approved| Verb::DecideAdjustment(DecideAdjustment { adjustment, approved });
-            self.check(&key, &random, word).await;
+            self.check(&key, &random, |state| Some(state.adjustment(adjustment)?.approval)).await;
             if random.happens(250_000) {
                 let key = format!("{key} undone");
                 let undo = ReverseAdjustment { adjustment, note: "a mistake".to_owned() };
-                self.ask_as(MAKER, &key, Verb::ReverseAdjustment(undo)).await;
-                self.check(&key, &random, word).await;
+                if let Some(Outcome::Adjustment(reversal)) =
+                    self.ask_as(MAKER, &key, Verb::ReverseAdjustment(undo)).await
+                {
+                    self.check(&key, &random, |state| Some(state.adjustment(reversal)?.approval)).await;
+                }
             }
         }
     }
@@ -57,19 +59,18 @@ impl FinanceDesk {
             let key = format!("settle {counterparty} {day}");
             let asked = self.ask_as(MAKER, &key, Verb::Settle(Settle { counterparty, upto_day: day })).await;
             let Some(Outcome::Settlement(settlement)) = asked else { continue };
-            let word = |approved| Verb::DecideSettlement(DecideSettlement { settlement, approved });
-            self.check(&key, &random, word).await;
+            self.check(&key, &random, |state| Some(state.settlement(settlement)?.approval)).await;
         }
     }
 
-    /// The second person's `word`, mostly yes; each time under a request id of its own.
-    async fn check(&self, key: &str, random: &SeededRandom, word: impl Fn(bool) -> Verb) {
-        if random.happens(200_000) {
-            self.ask_as(MAKER, &format!("{key} own"), word(true)).await;
-        }
-        self.ask_as(CHECKER, &format!("{key} word"), word(random.happens(850_000))).await;
+    /// Decides the approval request of a row, if it has one; mostly approves. `find` returns `None` until the row exists.
+    async fn check(&self, key: &str, random: &SeededRandom, find: impl Fn(&State) -> Option<Option<ActId>>) {
+        let Some(act) = self.wait_for(find).await.flatten() else { return };
+        let decision = |approved| Verb::DecideAct(Box::new(DecideAct { act, approved, reason: String::new() }));
         if random.happens(400_000) {
-            self.ask_as(CHECKER, &format!("{key} word again"), word(true)).await;
+            self.ask_as(MAKER, &format!("{key} own"), decision(true)).await;
         }
+        self.ask_as(CHECKER, &format!("{key} decision"), decision(random.happens(850_000))).await;
+        self.ask_as(CHECKER, &format!("{key} decision again"), decision(true)).await;
     }
 }

@@ -15,8 +15,8 @@ use crate::orders::OrderStatus;
 use crate::products::Application;
 use crate::sps::events;
 use crate::sps::events::SpEvent;
-use crate::staff::Act;
 use crate::staff::case::{Case, StaffCommand};
+use crate::staff::{Act, Name, Pending, waiting};
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::{OrderedChange, PostingReason};
@@ -129,10 +129,10 @@ pub(crate) fn ask_award(state: &mut State, command: &AskAward) -> Result<Outcome
     let (home, epoch) = (order.home, order.epoch);
     draws::bet_awarded(state, command.order);
     let policy = state.award_policy();
-    let approval = command.prize >= policy.approval_from;
+    let needs_checker = command.prize >= policy.approval_from;
     let tax = policy.tax_on(command.prize);
     let id: AwardId = state.ids.issue(state.now, state.province);
-    let award = Award {
+    let mut award = Award {
         id,
         sp: command.sp,
         reference: command.reference.to_owned(),
@@ -147,19 +147,21 @@ pub(crate) fn ask_award(state: &mut State, command: &AskAward) -> Result<Outcome
         status: AwardStatus::AwaitingApproval,
         asked_by: state.entry.actor_name(),
         decided_by: String::new(),
+        approval: None,
         at: state.now,
         index: state.index,
         sent_index: 0,
         final_at: None,
         waits_for: EffectId(0),
     };
+    award.approval = needs_checker.then(|| waiting::open(state, Pending::Award(id), &approval_case(&award)));
     let (pool, pending) = (LedgerAccount::PrizePool(command.sp), LedgerAccount::AwardsPending);
     movement::post(state, PostingReason::Award(id), pool, pending, command.prize);
     state.entry.digest.feed(&award);
     state.lottery.awards.awards.insert(id, award);
     state.lottery.awards.references.insert(command.key, id);
     state.lottery.awards.bets.insert(command.order, id);
-    if approval {
+    if needs_checker {
         let status = AwardStatus::AwaitingApproval;
         events::notify::tell_sp(state, command.sp, SpEvent::Award { award: id, order: command.order, status });
     } else {
@@ -168,47 +170,26 @@ pub(crate) fn ask_award(state: &mut State, command: &AskAward) -> Result<Outcome
     Ok(Outcome::Award(id))
 }
 
-/// Command to approve or reject an award (maker-checker). Runs in the serving province.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct DecideAward {
-    /// The award that awaits approval.
-    pub award: AwardId,
-    /// `true` to approve, `false` to reject.
-    pub approved: bool,
+/// Describes an award to its checker and to the audit log.
+pub(crate) fn approval_case(award: &Award) -> Case {
+    let about = vec![award.id.to_string(), award.order.to_string(), award.sp.to_string()];
+    Case { about, ..Case::of_sp(Act::AwardAsk, award.sp) }
+        .customer(Some(award.msisdn))
+        .after(json!({ "amount": award.prize.to_string(), "tax": award.tax.to_string() }))
 }
 
-impl StaffCommand for DecideAward {
-    fn case(&self, state: &State) -> Case {
-        let customer = state.award(self.award).map(|award| award.msisdn);
-        Case::new(Act::AwardDecide, self.award).customer(customer).after(json!({ "approved": self.approved }))
-    }
-}
-
-/// Records the checker's decision on an award.
+/// Applies the decision on an award's approval request.
 ///
 /// # Errors
-/// In this order: [`Refusal::AwardNotFound`], [`Refusal::WrongAwardStatus`], [`Refusal::DecidedByMaker`].
-pub(crate) fn decide_award(
-    state: &mut State,
-    &DecideAward { award: id, approved }: &DecideAward,
-) -> Result<Outcome, Refusal> {
-    let award = state.award(id).ok_or(Refusal::AwardNotFound)?;
-    if award.status != AwardStatus::AwaitingApproval {
-        return Err(Refusal::WrongAwardStatus);
-    }
-    let by = state.entry.actor_name();
-    if award.asked_by == by {
-        return Err(Refusal::DecidedByMaker);
-    }
-
-    // All checks have passed; nothing below may fail.
-    state.lottery.awards.awards.get_mut(&id).expect("just found").decided_by = by;
+/// [`Refusal::AwardNotFound`].
+pub(crate) fn decide_award(state: &mut State, id: AwardId, checker: Name, approved: bool) -> Result<(), Refusal> {
+    state.lottery.awards.awards.get_mut(&id).ok_or(Refusal::AwardNotFound)?.decided_by = checker.to_string();
     if approved {
         send_award(state, id);
     } else {
         return_award_to_pool(state, id, AwardStatus::Rejected);
     }
-    Ok(Outcome::Award(id))
+    Ok(())
 }
 
 /// Hands an award to the winner's home province: directly if that is this one, otherwise through the outbox.

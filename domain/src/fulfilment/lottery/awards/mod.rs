@@ -28,7 +28,7 @@ pub(crate) mod queries;
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::AccountKind;
-use crate::base::ids::{AccountId, AwardId, CallId, EffectId, Msisdn, OrderId, ProvinceId, SpId};
+use crate::base::ids::{AccountId, ActId, AwardId, CallId, EffectId, Msisdn, OrderId, ProvinceId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::table::Table;
@@ -156,6 +156,8 @@ pub struct Award {
     pub asked_by: String,
     /// The checker who approved or rejected it; empty if there is none.
     pub decided_by: String,
+    /// The approval request; `None` if no checker is needed.
+    pub approval: Option<ActId>,
     /// Log time of the request.
     pub at: LogTime,
     /// Index of the log entry that accepted the request.

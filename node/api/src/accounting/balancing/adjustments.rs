@@ -1,10 +1,9 @@
 //! Adjustments (调账): made, approved by a second person, undone by two (accounting 4.3).
 
 use axum::extract::State;
-use axum::http::StatusCode;
 use mpss_core::caller::CallerRequest;
 use mpss_domain::accounting::balancing::{Adjustment, AdjustmentStatus, DECISIONS_MAX, Decision, Way};
-use mpss_domain::command::{Adjust, DecideAdjustment, ReverseAdjustment};
+use mpss_domain::command::{Adjust, ReverseAdjustment};
 use mpss_domain::{AdjustmentId, Outcome, Refusal, Reply, Verb};
 use mpss_http::validation::{field, text};
 use mpss_http::{Problem, response};
@@ -12,7 +11,6 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
-use crate::accounting::checker::DecisionAsk;
 use crate::accounting::rows;
 use crate::accounts::unexpected;
 use crate::api_request::{Answer, ApiRequest};
@@ -23,7 +21,6 @@ pub(super) fn routes() -> Vec<Route> {
         route!(make, ReconAdjust).unmasked(),
         route!(list, AccountingRead).unmasked(),
         route!(show, AccountingRead).forward_by_id::<AdjustmentId>().unmasked(),
-        route!(decide, ReconApprove).forward_by_id::<AdjustmentId>().unmasked(),
         route!(reverse, ReconAdjust).forward_by_id::<AdjustmentId>().unmasked(),
     ]
 }
@@ -58,17 +55,25 @@ pub(super) struct AdjustmentMoved {
     pub(super) status: &'static str,
     /// Sum of its items, whatever their side.
     fen: i64,
+    /// The approval request, if a checker is needed. It is decided at `POST /v1/acts/{id}/decision`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "M20260101120000000-44-00001")]
+    act_id: Option<String>,
 }
 
 impl AdjustmentMoved {
     fn of(row: &Adjustment, status: AdjustmentStatus) -> Self {
-        Self { adjustment_id: row.id.to_string(), status: status.name(), fen: row.fen().as_fen() }
+        Self {
+            adjustment_id: row.id.to_string(),
+            status: status.name(),
+            fen: row.fen().as_fen(),
+            act_id: row.approval.map(|id| id.to_string()),
+        }
     }
 
     /// As it was when it was made: a repeated request gets the first answer.
     pub(super) fn when_made(row: &Adjustment) -> Self {
-        let waited = row.status == AdjustmentStatus::Proposed || !row.decided_by.is_empty();
-        Self::of(row, if waited { AdjustmentStatus::Proposed } else { AdjustmentStatus::Posted })
+        Self::of(row, if row.approval.is_some() { AdjustmentStatus::Proposed } else { AdjustmentStatus::Posted })
     }
 }
 
@@ -214,29 +219,6 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let state = rows::newest(&api).await?;
     let row = state.adjustment(id).ok_or_else(|| Problem::not_found(Refusal::AdjustmentNotFound))?;
     Ok(response::found(&AdjustmentBody::of(row)))
-}
-
-/// Approve or refuse an adjustment.
-///
-/// Or the undoing that waits for it: that is decided under either id.
-#[utoipa::path(
-    post, path = "/v1/adjustments/{id}/decision", tag = "accounting", operation_id = "decide_adjustment",
-    params(("id" = String, Path, description = "The adjustment", example = "J20260101120000000-44-00001")),
-    request_body = DecisionAsk,
-    responses((status = 200, description = "The adjustment of the path", body = AdjustmentMoved)),
-)]
-async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let (key, adjustment, ask): (_, AdjustmentId, DecisionAsk) = (call.key()?, call.id()?, call.json()?);
-    let approved = ask.approves()?;
-    let verb = Verb::DecideAdjustment(DecideAdjustment { adjustment, approved });
-    let (decided, reply) = adjusted(&api, call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
-    let status = match (decided.id == adjustment, approved) {
-        (true, true) | (false, false) => AdjustmentStatus::Posted,
-        (true, false) => AdjustmentStatus::Refused,
-        (false, true) => AdjustmentStatus::Reversed,
-    };
-    let body = AdjustmentMoved { adjustment_id: adjustment.to_string(), ..AdjustmentMoved::of(&decided, status) };
-    Ok(response::changed(StatusCode::OK, &body, &reply))
 }
 
 /// The wish to undo an adjustment.

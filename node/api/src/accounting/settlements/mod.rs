@@ -2,11 +2,10 @@
 //! their own.
 
 use axum::extract::State;
-use axum::http::StatusCode;
 use mpss_core::caller::CallerRequest;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::settlement::{Settlement, SettlementStatus};
-use mpss_domain::command::{DecideSettlement, Settle};
+use mpss_domain::command::Settle;
 use mpss_domain::{Outcome, Refusal, Reply, SettlementId, State as ProvinceState, Verb};
 use mpss_http::query::Query;
 use mpss_http::validation::field;
@@ -14,7 +13,6 @@ use mpss_http::{Problem, response};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-use super::checker::DecisionAsk;
 use super::rows;
 use crate::access::{Route, route};
 use crate::accounts::unexpected;
@@ -30,7 +28,6 @@ pub(super) fn routes() -> Vec<Route> {
         route!(make, SettlementMake).unmasked(),
         route!(list, AccountingRead).unmasked(),
         route!(show, AccountingRead | SpOwn).forward_by_id::<SettlementId>().unmasked(),
-        route!(decide, SettlementApprove).forward_by_id::<SettlementId>().unmasked(),
     ];
     [own, statements::routes(), payouts::routes(), sp_api::routes()].into_iter().flatten().collect()
 }
@@ -99,6 +96,10 @@ struct SettlementBody {
     /// Its second person; empty without one. An SP is not told.
     #[serde(skip_serializing_if = "Option::is_none")]
     decided_by: Option<String>,
+    /// The approval request, if a checker is needed. It is decided at `POST /v1/acts/{id}/decision`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "M20260101120000000-44-00001")]
+    act_id: Option<String>,
 }
 
 impl SettlementBody {
@@ -126,6 +127,7 @@ impl SettlementBody {
             payout_reference: row.payout_reference.map(|reference| format!("{reference:016}")),
             by: (!is_sp).then(|| row.by.clone()),
             decided_by: (!is_sp).then(|| row.decided_by.clone()),
+            act_id: row.approval.filter(|_| !is_sp).map(|id| id.to_string()),
         }
     }
 
@@ -174,8 +176,8 @@ async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answer {
         upto_day: rows::day("upto_day", &ask.upto_day)?,
     });
     let (mut row, reply) = settled(&api, call.request(key, &ask), verb).await?;
-    let waited = !std::mem::take(&mut row.decided_by).is_empty() || row.status == SettlementStatus::Drawn;
-    let status = if waited { SettlementStatus::Drawn } else { SettlementStatus::Approved };
+    row.decided_by.clear();
+    let status = if row.approval.is_some() { SettlementStatus::Drawn } else { SettlementStatus::Approved };
     let body = SettlementBody::of(&call, &row).before_payout(status);
     Ok(response::created(&body, &reply, &format!("/v1/settlements/{}", row.id)))
 }
@@ -240,19 +242,4 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (id, _): (SettlementId, _) = (call.id()?, call.query(&[])?);
     Ok(response::found(&SettlementBody::of(&call, found(&rows::newest(&api).await?, id)?)))
-}
-
-/// Approve or reject a settlement.
-#[utoipa::path(
-    post, path = "/v1/settlements/{id}/decision", tag = "accounting", operation_id = "decide_settlement",
-    params(("id" = String, Path, description = "The settlement", example = "N20260101120000000-44-00001")),
-    request_body = DecisionAsk, responses((status = 200, description = "Decided", body = SettlementBody)),
-)]
-async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let (key, settlement, ask): (_, SettlementId, DecisionAsk) = (call.key()?, call.id()?, call.json()?);
-    let approved = ask.approves()?;
-    let verb = Verb::DecideSettlement(DecideSettlement { settlement, approved });
-    let (row, reply) = settled(&api, call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
-    let status = if approved { SettlementStatus::Approved } else { SettlementStatus::Rejected };
-    Ok(response::changed(StatusCode::OK, &SettlementBody::of(&call, &row).before_payout(status), &reply))
 }

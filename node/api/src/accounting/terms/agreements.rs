@@ -8,6 +8,7 @@ use mpss_domain::accounting::balancing::Way;
 use mpss_domain::accounting::reconciliation::Class;
 use mpss_domain::accounting::terms::{Agreement, Authority, Period, SettleTerms};
 use mpss_domain::{BusinessDay, Money, Refusal, State as ProvinceState, Verb};
+use mpss_http::approval::ActTaken;
 use mpss_http::validation::{field, text};
 use mpss_http::{Problem, response};
 use serde::{Deserialize, Serialize};
@@ -15,7 +16,7 @@ use serde_json::Value;
 use utoipa::{IntoParams, ToSchema};
 
 use super::values::{self, Rate};
-use super::{ApprovalAsk, Terms, layouts};
+use super::{Terms, layouts};
 use crate::access::{Route, route};
 use crate::accounting::rows;
 use crate::api_request::{Answer, ApiRequest};
@@ -26,7 +27,6 @@ pub(super) fn routes() -> Vec<Route> {
         route!(list, AccountingRead).unmasked(),
         route!(show, AccountingRead).forward_by_counterparty().unmasked(),
         route!(set, AgreementMake).forward_by_counterparty().unmasked(),
-        route!(decide, AgreementApprove).forward_by_counterparty().unmasked(),
     ]
 }
 
@@ -99,10 +99,6 @@ struct AgreementWire {
     payer: Option<String>,
     /// Their settlement.
     settle: Option<SettleWire>,
-    /// In the answer to a change or a decision: `awaiting_approval`, `approved` or `rejected`.
-    status: Option<String>,
-    /// In those answers: the act of the change.
-    act_id: Option<String>,
 }
 
 /// How a counterparty is settled.
@@ -238,21 +234,11 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 #[utoipa::path(
     put, path = "/v1/agreements/{counterparty}", tag = "accounting", operation_id = "set_agreement", params(With),
     request_body = AgreementWire,
-    responses((status = 202, description = "Waits for a second person", body = AgreementWire)),
+    responses((status = 200, description = "Approved; the response to a repeated request", body = ActTaken)),
 )]
 async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (with, wire) = (With::of(&call)?.counterparty, call.json::<AgreementWire>()?);
     let terms = Terms::Agreement(with.clone());
     let make = |state: &ProvinceState| Ok(Verb::SetAgreement(Box::new(wire.understand(state, with)?)));
     terms.change(&api, &call, &wire, make).await
-}
-
-/// Approve or reject a new version of an agreement.
-#[utoipa::path(
-    post, path = "/v1/agreements/{counterparty}/approval", tag = "accounting", operation_id = "decide_agreement",
-    params(With), request_body = ApprovalAsk,
-    responses((status = 200, description = "Decided", body = AgreementWire)),
-)]
-async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    Terms::Agreement(With::of(&call)?.counterparty).decide(&api, &call).await
 }

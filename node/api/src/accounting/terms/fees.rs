@@ -5,13 +5,14 @@ use mpss_domain::accounting::fees::{FeePlan, FeeRule, RefundFee, Tier};
 use mpss_domain::products::Application;
 use mpss_domain::{Money, SpId, State as ProvinceState, Verb};
 use mpss_http::Problem;
+use mpss_http::approval::ActTaken;
 use mpss_http::validation::field;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use utoipa::ToSchema;
 
+use super::Terms;
 use super::values::{self, Rate};
-use super::{ApprovalAsk, Terms};
 use crate::access::{Route, route};
 use crate::accounting::rows;
 use crate::api_request::{Answer, ApiRequest};
@@ -21,7 +22,6 @@ pub(super) fn routes() -> Vec<Route> {
     vec![
         route!(show, AccountingRead | SpOwn).forward_by_id::<SpId>().unmasked(),
         route!(set, AgreementMake).forward_by_id::<SpId>().unmasked(),
-        route!(decide, AgreementApprove).forward_by_id::<SpId>().unmasked(),
     ]
 }
 
@@ -51,10 +51,6 @@ struct FeePlanWire {
     /// In that answer: the plan that begins next, or null.
     #[schema(value_type = Option<Object>)]
     next: Option<Map<String, Value>>,
-    /// In the answer to a change or a decision: `awaiting_approval`, `approved` or `rejected`.
-    status: Option<String>,
-    /// In those answers: the act of the change.
-    act_id: Option<String>,
 }
 
 /// The fee of a product, of an application, or of all.
@@ -170,20 +166,10 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 #[utoipa::path(
     put, path = "/v1/sps/{id}/fee-plan", tag = "accounting", operation_id = "set_fee_plan", request_body = FeePlanWire,
     params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
-    responses((status = 202, description = "Waits for a second person", body = FeePlanWire)),
+    responses((status = 200, description = "Approved; the response to a repeated request", body = ActTaken)),
 )]
 async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (sp, wire) = (call.id()?, call.json::<FeePlanWire>()?);
     let make = |state: &ProvinceState| Ok(Verb::SetFeePlan(Box::new(wire.understand(state, sp)?)));
     Terms::FeePlan(sp).change(&api, &call, &wire, make).await
-}
-
-/// Approve or reject a fee plan.
-#[utoipa::path(
-    post, path = "/v1/sps/{id}/fee-plan/approval", tag = "accounting", operation_id = "decide_fee_plan",
-    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
-    request_body = ApprovalAsk, responses((status = 200, description = "Decided", body = FeePlanWire)),
-)]
-async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    Terms::FeePlan(call.id()?).decide(&api, &call).await
 }

@@ -5,23 +5,20 @@ use mpss_domain::accounting::terms::LAYOUT_BYTES_MAX;
 use mpss_domain::command::SetLayout;
 use mpss_domain::{LayoutName, Refusal, State as ProvinceState, Verb};
 use mpss_formats::Layout;
+use mpss_http::approval::ActTaken;
 use mpss_http::validation::field;
 use mpss_http::{EdgeCode, Problem};
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::json;
 use utoipa::ToSchema;
 
-use super::{ApprovalAsk, Terms, values};
+use super::{Terms, values};
 use crate::access::{Route, route};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![
-        route!(show, AccountingRead).unmasked(),
-        route!(set, AgreementMake).unmasked(),
-        route!(decide, AgreementApprove).unmasked(),
-    ]
+    vec![route!(show, AccountingRead).unmasked(), route!(set, AgreementMake).unmasked()]
 }
 
 /// How a counterparty's files are read.
@@ -35,20 +32,12 @@ struct LayoutWire {
     version: Option<u32>,
     /// TOML.
     text: String,
-    /// In the answer to a change or a decision: `awaiting_approval`, `approved` or `rejected`.
-    status: Option<String>,
-    /// In those answers: the act of the change.
-    act_id: Option<String>,
 }
 
 /// The text by which files are read from now on.
 pub(super) fn newest(state: &ProvinceState, name: LayoutName) -> Option<&str> {
     let built_in = || Layout::BUILT_IN.iter().find(|(known, _)| *known == name.to_string()).map(|(_, text)| *text);
     state.layout_versions(name).last().map(String::as_str).or_else(built_in)
-}
-
-pub(super) fn shown(name: LayoutName, text: &str) -> Value {
-    json!({ "name": name.to_string(), "text": text })
 }
 
 fn name(call: &ApiRequest) -> Result<LayoutName, Problem> {
@@ -68,11 +57,10 @@ fn name(call: &ApiRequest) -> Result<LayoutName, Problem> {
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let name = name(&call)?;
     let look = |state: &ProvinceState| {
-        let mut body = shown(name, newest(state, name).ok_or(Refusal::LayoutUnknown)?);
-        body["version"] = state.layout_versions(name).len().into();
-        Ok(body)
+        let text = newest(state, name).ok_or(Refusal::LayoutUnknown)?;
+        Ok(json!({ "name": name.to_string(), "text": text, "version": state.layout_versions(name).len() }))
     };
-    Terms::Layout(name).show(&api, &call, look).await
+    Terms::Layout.show(&api, &call, look).await
 }
 
 /// Propose a layout, or its next version.
@@ -84,7 +72,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
         ("name" = String, Path, description = "The layout", pattern = "^[A-Za-z0-9_.-]{1,32}$", example = "our_bank"),
     ),
     request_body(content((LayoutWire = "application/json"), (String = "text/plain"))),
-    responses((status = 202, description = "Waits for a second person", body = LayoutWire)),
+    responses((status = 200, description = "Approved; the response to a repeated request", body = ActTaken)),
 )]
 async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (name, _) = (name(&call)?, call.query(&[])?);
@@ -104,15 +92,5 @@ async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
         Layout::parse(&wire.text).map_err(|error| unsound(error.to_string()))?;
         Ok(Verb::SetLayout(Box::new(SetLayout { name, text: wire.text.clone() })))
     };
-    Terms::Layout(name).change(&api, &call, &wire, make).await
-}
-
-/// Approve or reject a layout.
-#[utoipa::path(
-    post, path = "/v1/layouts/{name}/approval", tag = "accounting", operation_id = "decide_layout",
-    params(("name" = String, Path, description = "The layout", pattern = "^[A-Za-z0-9_.-]{1,32}$", example = "our_bank")),
-    request_body = ApprovalAsk, responses((status = 200, description = "Decided", body = LayoutWire)),
-)]
-async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    Terms::Layout(name(&call)?).decide(&api, &call).await
+    Terms::Layout.change(&api, &call, &wire, make).await
 }

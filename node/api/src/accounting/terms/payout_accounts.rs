@@ -7,6 +7,7 @@ use mpss_domain::accounting::settlement::PayoutAccount;
 use mpss_domain::command::SetPayoutAccount;
 use mpss_domain::sps::admission::SettlementAccount;
 use mpss_domain::{Refusal, SpId, State as ProvinceState, Verb};
+use mpss_http::approval::ActTaken;
 use mpss_http::validation::json::Secret;
 use mpss_http::validation::{field, text};
 use mpss_http::{EdgeCode, Problem};
@@ -14,8 +15,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use utoipa::ToSchema;
 
+use super::Terms;
 use super::agreements::With;
-use super::{ApprovalAsk, Terms};
 use crate::access::{Route, route};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
@@ -24,10 +25,8 @@ pub(super) fn routes() -> Vec<Route> {
     vec![
         route!(show_of_sp, AccountingRead | SpOwn).forward_by_id::<SpId>().unmasked(),
         route!(set_of_sp, AgreementMake).forward_by_id::<SpId>().unmasked(),
-        route!(decide_of_sp, AgreementApprove).forward_by_id::<SpId>().unmasked(),
         route!(show, AccountingRead).forward_by_counterparty().unmasked(),
         route!(set, AgreementMake).forward_by_counterparty().unmasked(),
-        route!(decide, AgreementApprove).forward_by_counterparty().unmasked(),
     ]
 }
 
@@ -62,18 +61,14 @@ struct AccountBody<'a> {
     /// The last four digits of its number.
     #[schema(example = "2345")]
     last_four: &'a str,
-    /// In the answer to a question `in_force`, or `returned` once a payout has come back from it; to a change or a decision
-    /// `awaiting_approval`, `approved` or `rejected`.
+    /// `in_force`, or `returned` once a payout to it was returned.
     #[schema(example = "in_force")]
     status: &'static str,
-    /// In the answer to a change or a decision: the act of the change.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    act_id: Option<String>,
 }
 
-pub(super) fn shown(with: &Counterparty, name: &str, account: &SettlementAccount) -> Value {
+fn shown(with: &Counterparty, name: &str, account: &SettlementAccount) -> Value {
     let SettlementAccount { bank, last_four, .. } = account;
-    json!(AccountBody { counterparty: with.to_string(), name, bank, last_four, status: "in_force", act_id: None })
+    json!(AccountBody { counterparty: with.to_string(), name, bank, last_four, status: "in_force" })
 }
 
 fn newest<'a>(state: &'a ProvinceState, with: &Counterparty) -> Option<(&'a str, &'a SettlementAccount)> {
@@ -136,20 +131,10 @@ async fn show_of_sp(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     put, path = "/v1/sps/{id}/payout-account", tag = "accounting", operation_id = "set_sp_payout_account",
     params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
     request_body = AccountAsk<'_>,
-    responses((status = 202, description = "Waits for a second person", body = AccountBody<'_>)),
+    responses((status = 200, description = "Approved; the response to a repeated request", body = ActTaken)),
 )]
 async fn set_of_sp(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     set_of(&api, &call, Counterparty::Sp(call.id()?)).await
-}
-
-/// Approve or reject an SP's account.
-#[utoipa::path(
-    post, path = "/v1/sps/{id}/payout-account/approval", tag = "accounting", operation_id = "decide_sp_payout_account",
-    params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
-    request_body = ApprovalAsk, responses((status = 200, description = "Decided", body = AccountBody<'_>)),
-)]
-async fn decide_of_sp(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    Terms::PayoutAccount(Counterparty::Sp(call.id()?)).decide(&api, &call).await
 }
 
 /// Get the account that a counterparty is paid into.
@@ -165,18 +150,8 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 #[utoipa::path(
     put, path = "/v1/agreements/{counterparty}/payout-account", tag = "accounting", operation_id = "set_payout_account",
     params(With), request_body = AccountAsk<'_>,
-    responses((status = 202, description = "Waits for a second person", body = AccountBody<'_>)),
+    responses((status = 200, description = "Approved; the response to a repeated request", body = ActTaken)),
 )]
 async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     set_of(&api, &call, With::of(&call)?.counterparty).await
-}
-
-/// Approve or reject a counterparty's account.
-#[utoipa::path(
-    post, path = "/v1/agreements/{counterparty}/payout-account/approval", tag = "accounting",
-    operation_id = "decide_payout_account", params(With), request_body = ApprovalAsk,
-    responses((status = 200, description = "Decided", body = AccountBody<'_>)),
-)]
-async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    Terms::PayoutAccount(With::of(&call)?.counterparty).decide(&api, &call).await
 }

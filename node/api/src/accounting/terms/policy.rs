@@ -4,22 +4,19 @@ use axum::extract::State;
 use mpss_domain::accounting::terms::{AccountingPolicy, CustodyAccount};
 use mpss_domain::{BusinessDay, Money, State as ProvinceState, Verb};
 use mpss_http::Problem;
+use mpss_http::approval::ActTaken;
 use mpss_http::validation::{field, text};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{ApprovalAsk, Terms, values};
+use super::{Terms, values};
 use crate::access::{Route, route};
 use crate::accounting::rows;
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![
-        route!(show, AccountingRead).unmasked(),
-        route!(set, AgreementMake).unmasked(),
-        route!(decide, AgreementApprove).unmasked(),
-    ]
+    vec![route!(show, AccountingRead).unmasked(), route!(set, AgreementMake).unmasked()]
 }
 
 /// Most characters of an account's number in ISO 20022.
@@ -57,10 +54,6 @@ struct PolicyWire {
     positions_due: Option<String>,
     /// The account that payouts are made from.
     custody_account: Option<CustodyWire>,
-    /// In the answer to a change or a decision: `awaiting_approval`, `approved` or `rejected`.
-    status: Option<String>,
-    /// In those answers: the act of the change.
-    act_id: Option<String>,
 }
 
 /// The custody account, as instructions to its bank name it.
@@ -129,20 +122,11 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 /// Propose a change of the accounting policy.
 #[utoipa::path(
     put, path = "/v1/accounting-policy", tag = "accounting", operation_id = "set_accounting_policy",
-    request_body = PolicyWire, responses((status = 202, description = "Waits for a second person", body = PolicyWire)),
+    request_body = PolicyWire, responses((status = 200, description = "Approved; the response to a repeated request", body = ActTaken)),
 )]
 async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let wire: PolicyWire = call.json()?;
     let make =
         |state: &ProvinceState| Ok(Verb::SetAccountingPolicy(Box::new(wire.understand(state.accounting_policy())?)));
     Terms::Policy.change(&api, &call, &wire, make).await
-}
-
-/// Approve or reject a change of the accounting policy.
-#[utoipa::path(
-    post, path = "/v1/accounting-policy/approval", tag = "accounting", operation_id = "decide_accounting_policy",
-    request_body = ApprovalAsk, responses((status = 200, description = "Decided", body = PolicyWire)),
-)]
-async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    Terms::Policy.decide(&api, &call).await
 }

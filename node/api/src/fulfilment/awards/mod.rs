@@ -6,7 +6,6 @@
 //! end, and a file that broke off is sent again whole.
 
 use axum::extract::State;
-use axum::http::StatusCode;
 use mpss_core::amount::Yuan;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
@@ -32,11 +31,7 @@ pub(crate) mod pool;
 pub(crate) mod prizes;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![
-        route!(ask, AwardAsk).unmasked(),
-        route!(show, AwardLook).forward_by_id::<AwardId>(),
-        route!(decide, AwardDecide).forward_by_id::<AwardId>(),
-    ]
+    vec![route!(ask, AwardAsk).unmasked(), route!(show, AwardLook).forward_by_id::<AwardId>()]
 }
 
 /// An award that an SP asks for.
@@ -107,6 +102,10 @@ pub(crate) struct AwardBody {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "unknown_number")]
     returned_because: Option<&'static str>,
+    /// The approval request, if a checker is needed. It is decided at `POST /v1/acts/{id}/decision`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(example = "M20260101120000000-44-00001")]
+    act_id: Option<String>,
     /// Time of the request.
     #[schema(value_type = String, format = DateTime)]
     at: Shown<LogTime>,
@@ -133,6 +132,7 @@ impl AwardBody {
                 AwardStatus::Returned(refusal) => Some(refusal.code()),
                 _ => None,
             },
+            act_id: award.approval.map(|id| id.to_string()),
             at: Shown(award.at),
             log_index: index,
         }
@@ -188,44 +188,4 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let look = |state: &mpss_domain::State| state.award(id).map(|award| AwardBody::as_of(award, state.index()));
     let body = api.context.replica.read_linearizable(look).await.map_err(RequestError::from)?;
     Ok(response::found(&body.ok_or_else(|| Problem::refused(Refusal::AwardNotFound).of_path())?))
-}
-
-/// The second person's word.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = DecideAward)]
-pub(crate) struct DecideAsk {
-    /// Approved, or rejected.
-    approved: bool,
-}
-
-/// An award that was approved or rejected.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = AwardDecided)]
-pub(crate) struct DecidedBody {
-    /// Its id.
-    #[schema(value_type = String, example = "W20260101120000000-44-00001")]
-    award_id: Shown<AwardId>,
-    /// Approved, or rejected.
-    approved: bool,
-    /// Position in the province's log.
-    log_index: u64,
-}
-
-/// Approve or reject an award.
-///
-/// For awards that wait for a second person.
-#[utoipa::path(
-    post, path = "/v1/awards/{id}/decision", tag = "awards", operation_id = "decide_award",
-    params(("id" = String, Path, description = "The award", example = "W20260101120000000-44-00001")),
-    request_body = DecideAsk,
-    responses((status = 200, description = "Decided", body = DecidedBody)),
-)]
-pub(crate) async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    let (key, award): (_, AwardId) = (call.key()?, call.id()?);
-    let ask: DecideAsk = call.json()?;
-    let verb = Verb::DecideAward(command::DecideAward { award, approved: ask.approved });
-    let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
-    let body = DecidedBody { award_id: Shown(award), approved: ask.approved, log_index: reply.index };
-    Ok(response::changed(StatusCode::OK, &body, &reply))
 }

@@ -53,19 +53,25 @@ async fn a_large_adjustment_and_its_undoing_take_two_people_each() {
     let asking = change("POST", "/v1/adjustments", json!({"difference_ids": ids, "way": "write_off", "note": "old"}));
     let made = shop.ask(asking.clone()).await.is(201);
     let (id, path) = (made.text("adjustment_id"), made.header("location").unwrap());
-    assert_eq!(made.json(), json!({"adjustment_id": id, "status": "proposed", "fen": 100_000}));
+    assert_eq!(
+        made.json(),
+        json!({"adjustment_id": id, "status": "proposed", "fen": 100_000, "act_id": made.text("act_id")})
+    );
     assert_eq!(shop.suspense().await, 100_000);
 
-    let decision = format!("{path}/decision");
-    shop.decide(&decision, "approve", MAKER).await.problem(422, "decided_by_maker");
-    assert_eq!(shop.decide(&decision, "approve", CHECKER).await.is(200).text("status"), "posted");
+    let queue = shop.ask(Asking::get("/v1/acts").token(CHECKER)).await.is(200).json();
+    assert_eq!([&queue[0]["act"], &queue[0]["who"], &queue[0]["reason"]], ["recon.adjust", "cai", "old"]);
+    assert_eq!((&queue[0]["lapses_at"], queue[0]["postings"].as_array().unwrap().len()), (&json!(null), 2));
+    shop.decide(&made.json(), true, MAKER).await.problem(422, "decided_by_maker");
+    shop.decide(&made.json(), true, CHECKER).await.is(200);
+    assert_eq!(shop.get(path).await.text("status"), "posted");
     assert_eq!(shop.suspense().await, 0);
     assert_eq!(shop.ask(asking).await.bytes, made.bytes);
 
     let undoing = shop.ask(change("POST", &format!("{path}/reversal"), json!({})).token(CHECKER)).await.is(201);
     assert_eq!((undoing.text("status").as_str(), shop.suspense().await), ("proposed", json!(0)));
-    shop.decide(&decision, "approve", CHECKER).await.problem(422, "decided_by_maker");
-    assert_eq!(shop.decide(&decision, "approve", MAKER).await.is(200).text("status"), "reversed");
+    shop.decide(&undoing.json(), true, CHECKER).await.problem(422, "decided_by_maker");
+    shop.decide(&undoing.json(), true, MAKER).await.is(200);
     assert_eq!(shop.suspense().await, 100_000);
     let all = shop.get("/v1/adjustments").await.json();
     let names = [0, 1].map(|place| ["status", "by", "decided_by"].map(|field| &all["adjustments"][place][field]));
@@ -116,9 +122,9 @@ async fn a_file_decides_its_good_lines_as_one_list_and_refuses_the_others_by_lin
             [41, "difference_over"]
         ])
     );
-    let id = result["adjustments"][0]["adjustment_id"].as_str().unwrap();
-    assert_eq!(result["adjustments"], json!([{"adjustment_id": id, "status": "proposed", "fen": 192_000}]));
-    shop.decide(&format!("/v1/adjustments/{id}/decision"), "approve", CHECKER).await.is(200);
+    let [made] = &result["adjustments"].as_array().unwrap()[..] else { panic!("{result}") };
+    assert_eq!((&made["status"], &made["fen"]), (&json!("proposed"), &json!(192_000)));
+    shop.decide(made, true, CHECKER).await.is(200);
     assert_eq!(shop.suspense().await, 10_000);
     assert_eq!(shop.ask(asking).await.json(), result, "the same request is answered the same");
 }

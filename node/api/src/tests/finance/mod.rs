@@ -22,6 +22,11 @@ fn change(method: &'static str, path: &str, body: Value) -> Asking {
     Asking::change(method, path, &format!("desk-{}", KEYS.fetch_add(1, Ordering::Relaxed)), &body)
 }
 
+/// A decision on the approval request that the response `pending` names.
+fn decision(pending: &Value, approved: bool) -> Asking {
+    change("POST", &format!("/v1/acts/{}/decision", pending["act_id"].as_str().unwrap()), json!({"approved": approved}))
+}
+
 impl Shop {
     /// A province an hour into a day, so that no test meets a midnight that it has not made.
     async fn open_desk() -> Self {
@@ -45,14 +50,16 @@ impl Shop {
         self.ask(change("POST", path, body)).await
     }
 
-    async fn decide(&self, path: &str, decision: &str, token: &str) -> Told {
-        self.ask(change("POST", path, json!({"decision": decision})).token(token)).await
+    /// Decides the approval request that the response `pending` names.
+    async fn decide(&self, pending: &Value, approved: bool, token: &str) -> Told {
+        self.ask(decision(pending, approved).token(token)).await
     }
 
-    /// Changes terms with two people.
+    /// Changes terms with a maker and a checker, and returns the new terms.
     async fn agree(&self, path: &str, terms: Value) -> Value {
-        self.ask(change("PUT", path, terms).token(MAKER)).await.is(202);
-        self.decide(&format!("{path}/approval"), "approve", CHECKER).await.is(200).json()
+        let pending = self.ask(change("PUT", path, terms).token(MAKER)).await.is(202).json();
+        self.decide(&pending, true, CHECKER).await.is(200);
+        self.get(path).await.is(200).json()
     }
 }
 

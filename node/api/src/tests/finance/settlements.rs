@@ -73,8 +73,8 @@ async fn three_periods_add_up_to_the_fen_and_a_returned_payout_waits_for_another
         ["'=票", &orders[0], "no"]
     );
     let id = first["settlement_id"].as_str().unwrap();
-    shop.decide(&format!("/v1/settlements/{id}/decision"), "approve", MAKER).await.problem(422, "decided_by_maker");
-    shop.decide(&format!("/v1/settlements/{id}/decision"), "approve", CHECKER).await.is(200);
+    shop.decide(&first, true, MAKER).await.problem(422, "decided_by_maker");
+    shop.decide(&first, true, CHECKER).await.is(200);
 
     shop.refund(&orders[0], "90.00").await;
     shop.refund(&orders[1], "50.00").await;

@@ -30,16 +30,14 @@ async fn finance_approves_what_another_has_made_and_the_audit_log_names_both() {
     let (xia, qiu) =
         (door_of(&shop, "xia", Role::Finance, None).await, door_of(&shop, "qiu", Role::Finance, None).await);
     let auditor = door_of(&shop, "dong", Role::Auditor, None).await;
-    let (terms, approval) = ("/v1/agreements/ismp", "/v1/agreements/ismp/approval");
-    let approve = |path: &str| change("POST", path, json!({"decision": "approve"}));
+    let terms = "/v1/agreements/ismp";
     ask(&auditor, change("PUT", terms, json!({}))).await.problem(403, "not_permitted");
-    assert_eq!(ask(&xia, change("PUT", terms, json!({}))).await.is(202).text("status"), "awaiting_approval");
-    ask(&xia, approve(approval)).await.problem(422, "decided_by_maker");
-    ask(&xia, change("POST", approval, json!({"decision": "approve", "by": "qiu"})))
-        .await
-        .problem(400, "unknown_field");
-    ask(&auditor, approve(approval)).await.problem(403, "not_permitted");
-    ask(&qiu, approve(approval)).await.is(200);
+    let pending = ask(&xia, change("PUT", terms, json!({}))).await.is(202).json();
+    ask(&xia, decision(&pending, true)).await.problem(422, "decided_by_maker");
+    let forged = json!({"approved": true, "by": "qiu"}).to_string();
+    ask(&xia, decision(&pending, true).body(forged)).await.problem(400, "unknown_field");
+    ask(&auditor, decision(&pending, true)).await.problem(403, "not_permitted");
+    ask(&qiu, decision(&pending, true)).await.is(200);
     ask(&auditor, Asking::get(terms)).await.is(200);
     let log = ask(&auditor, Asking::get("/v1/audit")).await.is(200).json();
     let mut lines = log["lines"].as_array().unwrap().iter().filter_map(Value::as_str);
@@ -49,8 +47,8 @@ async fn finance_approves_what_another_has_made_and_the_audit_log_names_both() {
     let made =
         ask(&xia, change("POST", "/v1/adjustments", json!({"difference_ids": ids, "way": "write_off"}))).await.is(201);
     let path = made.header("location").unwrap();
-    ask(&xia, approve(&format!("{path}/decision"))).await.problem(422, "decided_by_maker");
-    ask(&qiu, approve(&format!("{path}/decision"))).await.is(200);
+    ask(&xia, decision(&made.json(), true)).await.problem(422, "decided_by_maker");
+    ask(&qiu, decision(&made.json(), true)).await.is(200);
     let row = ask(&auditor, Asking::get(path)).await.json();
     assert_eq!([&row["by"], &row["decided_by"]], ["xia", "qiu"]);
     ask(&auditor, Asking::get("/v1/payout-files/I20260101120000000-44-00001")).await.problem(403, "not_permitted");

@@ -1,23 +1,21 @@
-//! Terms wait for a second person, also where names are only claimed.
+//! Changes of terms need approval.
 
 use mpss_formats::Layout;
 
 use super::*;
 
 const BANK: &str = "/v1/agreements/bank";
-const APPROVAL: &str = "/v1/agreements/bank/approval";
 
 #[tokio::test(start_paused = true)]
 async fn an_agreement_counts_once_another_person_has_approved_it() {
     let shop = Shop::open_desk().await;
-    shop.decide(APPROVAL, "approve", CHECKER).await.problem(404, "act_not_found");
     let terms = json!({"their_cut": "23:00", "file_due": null, "settle": {"reserve_ppm": "5 %"}});
     let asking = change("PUT", BANK, terms).token(MAKER);
-    let asked = shop.ask(asking.clone()).await.is(202);
-    assert_eq!(asked.a("Agreement")["status"], "awaiting_approval");
+    let asked = shop.ask(asking.clone()).await.is(202).a("ActTaken");
+    assert_eq!(asked["status"], "waiting");
     shop.get(BANK).await.problem(404, "no_agreement");
-    shop.decide(APPROVAL, "approve", MAKER).await.problem(422, "decided_by_maker");
-    let approving = change("POST", APPROVAL, json!({"decision": "approve"}));
+    shop.decide(&asked, true, MAKER).await.problem(422, "decided_by_maker");
+    let approving = decision(&asked, true).token(CHECKER);
     let approved = shop.ask(approving.clone()).await.is(200);
 
     let mut shown = shop.get(BANK).await.is(200).a("Agreement");
@@ -29,12 +27,12 @@ async fn an_agreement_counts_once_another_person_has_approved_it() {
     assert_eq!(shop.get("/v1/agreements").await.a("Agreements")["agreements"], json!([shown]));
     shop.ask(change("PUT", BANK, shown.clone())).await.problem(422, "agreement_not_newer");
     shown["version"] = json!(2);
-    shop.ask(change("PUT", BANK, shown)).await.is(202);
+    let second = shop.ask(change("PUT", BANK, shown).token(MAKER)).await.is(202).json();
 
-    // Repeated requests get their first answers, and leave the second version waiting.
-    assert_eq!(shop.ask(asking).await.bytes, asked.bytes);
+    // Repeated requests change nothing, and leave the second version pending.
+    assert_eq!(shop.ask(asking).await.is(200).text("status"), "done");
     assert_eq!(shop.ask(approving).await.bytes, approved.bytes);
-    assert_eq!(shop.decide(APPROVAL, "reject", CHECKER).await.is(200).text("status"), "rejected");
+    shop.decide(&second, false, CHECKER).await.is(200);
     assert_eq!(shop.get(BANK).await.json()["version"], 1);
 }
 
@@ -67,11 +65,10 @@ async fn a_policy_keeps_what_is_left_out_and_a_layout_is_taken_as_toml() {
     );
 
     let toml = Layout::BUILT_IN[0].1;
-    shop.ask(change("PUT", "/v1/layouts/theirs", json!({})).header("content-type", "text/plain").body(toml))
-        .await
-        .is(202);
+    let request = change("PUT", "/v1/layouts/theirs", json!({})).header("content-type", "text/plain").body(toml);
+    let pending = shop.ask(request.token(MAKER)).await.is(202).json();
     shop.get("/v1/layouts/theirs").await.problem(404, "layout_unknown");
-    shop.decide("/v1/layouts/theirs/approval", "approve", CHECKER).await.is(200);
+    shop.decide(&pending, true, CHECKER).await.is(200);
     assert_eq!(shop.get("/v1/layouts/theirs").await.a("Layout"), json!({"name": "theirs", "version": 1, "text": toml}));
     assert_eq!(shop.agree(BANK, json!({"layout": "theirs"})).await["layout"], "theirs");
 }
