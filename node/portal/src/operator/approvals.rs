@@ -3,8 +3,8 @@
 use mpss_api::{ActBody, ApiProblem};
 use mpss_api_types::Request;
 use mpss_domain::staff::Act;
-use serde::de::IgnoredAny;
 use mpss_domain::{AdjustmentId, SettlementId};
+use serde::de::IgnoredAny;
 use serde_json::json;
 
 use crate::builder::{Cell, Form, PageBuilder, Table};
