@@ -144,7 +144,7 @@ async fn an_order_is_paid_once_refunded_and_reversed_by_the_numbers_of_the_upp()
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_reversal_that_comes_first_forbids_the_payment() {
+async fn payment_after_its_reversal_is_refused() {
     let here = Platform::open().await;
     let alice = here.shop.account(1, 100).await;
     let back = json!({"reversal_number": "V1", "reason": "no answer"});

@@ -1,39 +1,39 @@
-//! SOAP faults of Parlay X, as SPs get them. One table says which code a refusal of ours is.
+//! Parlay X SOAP faults, and the mapping from refusals to fault codes.
 //!
-//! `SVC` codes are about the request, or say that the service could not do it; `POL` codes say that it may not be done.
-//! 0001 to 0199 are common to all of Parlay X, 0200 to 0999 its own, from 1000 on an operator's.
+//! `SVC` codes report an invalid request or a service failure; `POL` codes report a policy violation. 0001 to 0199 are
+//! common to all of Parlay X, 0200 to 0999 belong to one service, and codes from 1000 are operator-specific.
 
 use mpss_core::request_error::RequestError;
 use mpss_domain::Refusal;
 use mpss_gateways::parlay_x::names::Names;
 use mpss_gateways::soap::{NotSoap, fault_of};
 
-/// A fault.
+/// A SOAP fault.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Fault {
-    /// The message is no message of SOAP 1.1 that is understood here: the code that SOAP has for it, and why.
+    /// The message is not valid or not supported SOAP 1.1: SOAP's own fault code and the reason.
     Soap(&'static str, String),
-    /// A code of Parlay X and what its text names.
+    /// A Parlay X code and the variables of its text.
     Coded(Code, Vec<String>),
 }
 
 macro_rules! codes {
     ($($(#[$doc:meta])* $name:ident = $id:literal $text:literal;)*) => {
-        /// The codes that are answered here.
+        /// The Parlay X fault codes in use.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
         pub(crate) enum Code { $($(#[$doc])* $name,)* }
 
         impl Code {
-            /// All of them.
+            /// All codes.
             #[cfg(test)]
             pub(crate) const ALL: &'static [Self] = &[$(Self::$name,)*];
 
-            /// The code.
+            /// Returns the message id, such as `SVC0001`.
             pub(crate) const fn id(self) -> &'static str {
                 match self { $(Self::$name => $id,)* }
             }
 
-            /// Its text; `%1` stands for the first of what it names, and so on.
+            /// Returns the text template; `%1` stands for the first variable, and so on.
             pub(crate) const fn text(self) -> &'static str {
                 match self { $(Self::$name => $text,)* }
             }
@@ -42,37 +42,37 @@ macro_rules! codes {
 }
 
 codes! {
-    /// The service could not do it.
+    /// The service failed.
     Service = "SVC0001" "A service error occurred. Error code is %1";
-    /// A part of the message can not be so.
+    /// A message part is invalid.
     Input = "SVC0002" "Invalid input value for message part %1";
-    /// A part of the message must be one of a few.
+    /// A message part is not one of the allowed values.
     InputChoice = "SVC0003" "Invalid input value for message part %1, valid values are %2";
-    /// The address is no subscriber's.
+    /// The address is not a subscriber's.
     Address = "SVC0004" "No valid addresses provided in message part %1";
-    /// The charging information is missing or contradicts itself.
+    /// The charging information is missing or inconsistent.
     Charging = "SVC0007" "Invalid charging information";
-    /// It was not charged.
+    /// The charge was not applied.
     NotCharged = "SVC0270" "Charging operation failed, the charge was not applied";
-    /// The text is too long.
+    /// The SMS is too long.
     TooLong = "SVC0280" "Message too long. Maximum length is %1 characters";
     /// Delivery receipts are queried, not pushed.
     NoReceipts = "SVC0283" "Delivery receipt is not supported";
-    /// There is no room for it now; nothing happened.
+    /// Overloaded or unavailable. Not applied.
     NoResources = "SVC1000" "No resources";
-    /// It may not be done.
+    /// A policy forbids the operation.
     Policy = "POL0001" "A policy error occurred. Error code is %1";
-    /// More addresses than one message may have.
+    /// The message has too many addresses.
     TooManyAddresses = "POL0003" "Too many addresses specified in message part %1";
-    /// Texts are not charged for.
+    /// An SMS cannot carry a charge.
     ChargingNotSupported = "POL0008" "Charging is not supported";
-    /// More descriptions than one.
+    /// The message has more than one description.
     Descriptions = "POL0012" "Too many description entries specified in message part %1";
-    /// The balance is too small.
+    /// The balance is too low.
     Balance = "POL1000" "The balance of the subscriber's account is too small";
-    /// The subscriber has no account for it.
+    /// The subscriber has no usable account.
     NotProvisioned = "POL1009" "The subscriber is not provisioned for %1";
-    /// Subscriber or SP may not use it now.
+    /// The subscriber or the SP is suspended.
     Suspended = "POL1010" "Suspended from %1";
 }
 
@@ -81,19 +81,19 @@ impl Code {
         self.id().starts_with("POL")
     }
 
-    /// The fault, with what its text names.
+    /// Creates a fault with the given variables.
     pub(crate) fn with<const N: usize>(self, variables: [&str; N]) -> Fault {
         Fault::Coded(self, variables.map(str::to_owned).to_vec())
     }
 }
 
 impl Fault {
-    /// The message is understood, and a part of it can not be so.
+    /// Creates the fault for an invalid message part.
     pub(crate) fn input(part: &str) -> Self {
         Code::Input.with([part])
     }
 
-    /// The code as it is answered.
+    /// Returns the `faultcode`.
     pub(crate) fn code(&self) -> &str {
         match self {
             Self::Soap(code, _) => code,
@@ -101,21 +101,21 @@ impl Fault {
         }
     }
 
-    /// The text as it is answered.
+    /// Returns the `faultstring`.
     pub(crate) fn text(&self) -> String {
         match self {
-            Self::Soap(_, why) => why.clone(),
+            Self::Soap(_, reason) => reason.clone(),
             Self::Coded(code, variables) => {
                 let filled = variables.iter().enumerate().map(|(at, value)| (format!("%{}", at + 1), value));
-                filled.fold(code.text().to_owned(), |text, (place, value)| text.replace(&place, value))
+                filled.fold(code.text().to_owned(), |text, (placeholder, value)| text.replace(&placeholder, value))
             }
         }
     }
 
-    /// The message that says so, in these names.
+    /// Serializes the fault in the namespaces of `names`.
     pub(crate) fn written(&self, names: Names) -> String {
         fault_of(self.code(), &self.text(), |fault| {
-            // By SOAP's own rule a fault that is not about the body has no detail.
+            // SOAP allows `detail` only for faults about the body.
             let Self::Coded(code, variables) = self else { return };
             let exception = if code.is_policy() { "ns1:PolicyException" } else { "ns1:ServiceException" };
             fault.element("detail", &[], |detail| {
@@ -141,8 +141,8 @@ impl From<NotSoap> for Fault {
 }
 
 impl From<RequestError> for Fault {
-    fn from(not_done: RequestError) -> Self {
-        match not_done {
+    fn from(request_error: RequestError) -> Self {
+        match request_error {
             RequestError::Refused { refusal, .. } => refusal.into(),
             RequestError::Malformed { code, .. } => Code::Policy.with([code]),
             RequestError::Busy { .. } | RequestError::Unavailable(_) | RequestError::SealKey(_) => {
@@ -153,12 +153,12 @@ impl From<RequestError> for Fault {
     }
 }
 
-/// Nobody knows yet what comes of it.
+/// Returns the fault for a request whose outcome is unknown.
 pub(crate) fn unknown() -> Fault {
     Code::Service.with(["outcome_unknown: the same request may be sent again"])
 }
 
-/// The table: every refusal that an SP can meet at this door has its code here; any other is told by its name.
+/// Maps a refusal to its fault code. A refusal without its own code becomes `POL0001` with its stable name.
 impl From<Refusal> for Fault {
     fn from(refusal: Refusal) -> Self {
         use Refusal as R;
@@ -188,7 +188,7 @@ mod tests {
     use mpss_gateways::parlay_x::names::{CTCC_COMMON, Family};
 
     #[test]
-    fn codes_are_distinct_and_name_what_their_texts_need() {
+    fn codes_are_unique_and_variables_match_their_templates() {
         let mut ids: Vec<_> = Code::ALL.iter().map(|code| code.id()).collect();
         ids.dedup();
         assert_eq!(ids.len(), Code::ALL.len());
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_is_written_byte_for_byte() {
+    fn fault_serializes_to_golden_bytes() {
         let written = Code::InputChoice.with(["currency", "CNY, 156"]).written(Names::served(Family::ParlayX));
         let golden = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
             <soapenv:Envelope xmlns:soapenv=\"http://schemas.xmlsoap.org/soap/envelope/\"><soapenv:Body><soapenv:Fault>\

@@ -1,17 +1,17 @@
-//! The reader of messages as one function, for those who search for bytes that break it.
+//! Fuzzing entry point of the ISAG message parser.
 
 use mpss_gateways::parlay_x::names::{Interface, Names};
 use mpss_gateways::soap::Envelope;
 
 use super::header::RequestHeader;
 use super::operation::Operation;
-use super::sms_notification::Told;
-use super::{answered, fault::Fault};
+use super::sms_notification::Notification;
+use super::{fault::Fault, success_response};
 
-/// Reads bytes as a message to either interface. True when one was understood.
+/// Parses `bytes` as a message to each interface. Returns `true` if one of them accepts it.
 ///
 /// # Panics
-/// When what is answered is no message itself, or in other names than the request.
+/// Panics if the response is not valid SOAP, or uses other namespaces than the request.
 #[must_use]
 pub fn understands(bytes: &[u8]) -> bool {
     let envelope = match Envelope::read(bytes) {
@@ -27,29 +27,30 @@ pub fn understands(bytes: &[u8]) -> bool {
     if let Err(fault) = &header {
         check_fault(fault, names);
     }
-    let mut understood = false;
-    for asked in Interface::ALL {
-        match Operation::read(asked, &envelope.body) {
+    let mut is_accepted = false;
+    for candidate in Interface::ALL {
+        match Operation::read(candidate, &envelope.body) {
             Ok(operation) => {
-                understood = true;
-                assert_eq!(asked, interface);
-                let answer = answered(asked, operation.name(), names, Some("O20260101120000000-44-00001"));
-                let read = Envelope::read(answer.as_bytes()).expect("an answer is a message");
-                assert_eq!(Names::of_local(&read.body.namespace), Some((names, asked)));
+                is_accepted = true;
+                assert_eq!(candidate, interface);
+                let response =
+                    success_response(candidate, operation.name(), names, Some("O20260101120000000-44-00001"));
+                let read = Envelope::read(response.as_bytes()).expect("a response is valid SOAP");
+                assert_eq!(Names::of_local(&read.body.namespace), Some((names, candidate)));
             }
             Err(fault) => check_fault(&fault, names),
         }
     }
-    match Told::read(&envelope.body) {
-        Ok(told) => {
+    match Notification::read(&envelope.body) {
+        Ok(notification) => {
             assert_eq!(interface, Interface::SmsNotification);
-            understood = true;
-            let answer = answered(interface, told.operation(), names, None);
-            assert!(Envelope::read(answer.as_bytes()).is_ok());
+            is_accepted = true;
+            let response = success_response(interface, notification.operation(), names, None);
+            assert!(Envelope::read(response.as_bytes()).is_ok());
         }
         Err(fault) => check_fault(&fault, names),
     }
-    understood && header.is_ok()
+    is_accepted && header.is_ok()
 }
 
 fn check_fault(fault: &Fault, names: Names) {

@@ -1,13 +1,12 @@
-//! Authentication of SPs behind the ISAG, and protection against replays.
+//! Authentication of SPs behind the ISAG, with replay protection.
 //!
 //! ```text
-//!  spId ─▶ known? ─▶ spPassword = MD5(spId ‖ secret ‖ timeStamp)? ─▶ timeStamp about now? ─▶ never seen before? ─▶ in
+//!  spId ─▶ known? ─▶ spPassword = MD5(spId ‖ secret ‖ timeStamp)? ─▶ timeStamp recent? ─▶ not a replay? ─▶ admitted
 //! ```
 //!
-//! MD5 and a time without a year are the ISAG's rule, not ours; both are kept as narrow as the rule allows. What was seen
-//! is remembered for as long as its time stamp is good, with the whole message, so that two requests of one second are
-//! two. It is remembered by each node for itself: what is repeated at another node of the province gets past this check,
-//! and then the answer that its `referenceCode` had, because that is in the log.
+//! The ISAG prescribes MD5 and a time stamp without a year. The replay cache holds a digest of the whole message for as
+//! long as its time stamp is valid, so different requests within one second are distinct. Each node has its own cache.
+//! A replay to another node passes this check, but then only gets the logged response of its `referenceCode`.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -25,40 +24,41 @@ use zeroize::Zeroizing;
 use super::fault::{Code, Fault};
 use super::header::RequestHeader;
 
-/// What is hashed for an SP that nobody knows, so that it takes as long as for one that is known.
-const NOBODYS_SECRET: &str = "nobody";
+/// Secret that is hashed for an unknown SP, so that timing does not reveal which SPs exist.
+const DUMMY_SECRET: &str = "nobody";
 
 /// Authentication of SPs that come through the ISAG.
 pub(crate) struct Login {
     sps: Arc<dyn IsagSps>,
-    /// `None` where the ISAG has checked whoever it passes on.
+    /// `None` if the ISAG authenticates SPs itself.
     check: Option<Check>,
 }
 
 struct Check {
-    /// Largest difference between a time stamp and now, in ms, before and after.
+    /// Maximum difference between a time stamp and the current time in either direction, in ms.
     window_ms: u64,
-    replays: Mutex<Replays>,
+    replays: Mutex<ReplayCache>,
 }
 
 impl Login {
-    /// Lets in those of `sps`; `check` says whether they must prove themselves, and then `window` and how many messages
-    /// are remembered at most.
+    /// Creates the authenticator for `sps`. If `check` is set, it verifies digests, requires time stamps within
+    /// `window`, and caches up to `replays_max` messages.
     pub(crate) fn new(sps: Arc<dyn IsagSps>, check: bool, window: Duration, replays_max: usize) -> Self {
         let window_ms = u64::try_from(window.as_millis()).unwrap_or(u64::MAX);
-        let replays = Mutex::new(Replays::new(2 * window, replays_max));
+        let replays = Mutex::new(ReplayCache::new(2 * window, replays_max));
         Self { sps, check: check.then_some(Check { window_ms, replays }) }
     }
 
-    /// What an SP that was let in has proved itself with.
+    /// Returns the kind of credential that admitted SPs have presented.
     pub(crate) const fn proof(&self) -> Proof {
         if self.check.is_some() { Proof::Digest } else { Proof::Nothing }
     }
 
-    /// The SP that has sent this message.
+    /// Authenticates the SP that sent `message`.
     ///
     /// # Errors
-    /// A fault that does not tell an SP that is not known from one that has not proved itself.
+    /// A policy fault, which does not distinguish an unknown SP from a wrong password; `SVC1000` if the replay cache is
+    /// full.
     pub(crate) fn admit(
         &self,
         header: &RequestHeader,
@@ -66,46 +66,46 @@ impl Login {
         wall: LogTime,
         monotonic: Duration,
     ) -> Result<IsagSp, Fault> {
-        let nobody = || Code::Policy.with(["sp_not_authenticated"]);
-        let number = header.sp.as_deref().ok_or_else(nobody)?;
+        let unauthenticated = || Code::Policy.with(["sp_not_authenticated"]);
+        let number = header.sp.as_deref().ok_or_else(unauthenticated)?;
         let known = self.sps.numbered(number);
-        let Some(check) = &self.check else { return known.ok_or_else(nobody) };
-        let (Some(password), Some(at)) = (&header.password, &header.time_stamp) else { return Err(nobody()) };
+        let Some(check) = &self.check else { return known.ok_or_else(unauthenticated) };
+        let (Some(password), Some(at)) = (&header.password, &header.time_stamp) else { return Err(unauthenticated()) };
         let given = hex::decode(password).unwrap_or_default();
-        let nobodys = [Zeroizing::new(NOBODYS_SECRET.to_owned())];
-        let secrets = known.as_ref().map_or(&nobodys[..], |sp| sp.secrets.as_slice());
-        let proves = |secret: &Zeroizing<String>| {
+        let dummy = [Zeroizing::new(DUMMY_SECRET.to_owned())];
+        let secrets = known.as_ref().map_or(&dummy[..], |sp| sp.secrets.as_slice());
+        let is_match = |secret: &Zeroizing<String>| {
             let expected = digest(number, secret, at);
             bool::from(given.as_slice().ct_eq(&expected[..]))
         };
-        let proved = secrets.iter().any(proves);
-        let sp = known.filter(|_| proved).ok_or_else(nobody)?;
-        if !is_about(at, wall, check.window_ms) {
+        let is_authenticated = secrets.iter().any(is_match);
+        let sp = known.filter(|_| is_authenticated).ok_or_else(unauthenticated)?;
+        if !is_recent(at, wall, check.window_ms) {
             return Err(Code::Policy.with(["time_stamp_not_now"]));
         }
-        let seen = Sha256::new()
+        let message_digest = Sha256::new()
             .chain_update(number.as_bytes())
             .chain_update([0])
             .chain_update(at.as_bytes())
             .chain_update(&given)
             .chain_update(message)
             .finalize();
-        let seen = u128::from_be_bytes(seen[..16].try_into().expect("SHA-256 has 32 bytes"));
-        match check.replays.lock().note(seen, monotonic) {
-            Noted::First => Ok(sp),
-            Noted::Again => Err(Code::Policy.with(["replay_refused"])),
-            // Whoever is let in unseen could be anybody.
-            Noted::Full => Err(Code::NoResources.with([])),
+        let message_digest = u128::from_be_bytes(message_digest[..16].try_into().expect("SHA-256 has 32 bytes"));
+        match check.replays.lock().insert(message_digest, monotonic) {
+            ReplayCheck::First => Ok(sp),
+            ReplayCheck::Replay => Err(Code::Policy.with(["replay_refused"])),
+            // Fail closed: a message that is not cached could be replayed.
+            ReplayCheck::Full => Err(Code::NoResources.with([])),
         }
     }
 }
 
-/// Is `MMDDHHMMSS`, in China and of whichever year is nearest, within `window_ms` of now?
-fn is_about(time_stamp: &str, now: LogTime, window_ms: u64) -> bool {
+/// Returns `true` if `MMDDHHMMSS`, in China Standard Time and the nearest year, is within `window_ms` of `now`.
+fn is_recent(time_stamp: &str, now: LogTime, window_ms: u64) -> bool {
     if time_stamp.len() != 10 || !time_stamp.bytes().all(|byte| byte.is_ascii_digit()) {
         return false;
     }
-    let part = |place: usize| time_stamp[place..place + 2].parse::<i8>().expect("two digits");
+    let part = |offset: usize| time_stamp[offset..offset + 2].parse::<i8>().expect("two digits");
     let china = jiff::tz::offset(8);
     let Some(here) = i64::try_from(now.0).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok()) else {
         return false;
@@ -119,43 +119,43 @@ fn is_about(time_stamp: &str, now: LogTime, window_ms: u64) -> bool {
     })
 }
 
-/// Result of remembering a time stamp against replay.
+/// Result of adding a message to the replay cache.
 #[derive(Debug, PartialEq, Eq)]
-enum Noted {
+enum ReplayCheck {
     First,
-    Again,
+    Replay,
     Full,
 }
 
-/// What was seen of late: two generations, of which the older one is forgotten whole once the newer one has lasted for
-/// `keep`. So everything is remembered for that long at least, and never more than `max` at once.
-struct Replays {
+/// Replay cache of two generations. The older one is dropped once the newer one is `keep` old, so each entry is kept at
+/// least that long. It never holds more than `max` entries.
+struct ReplayCache {
     keep: Duration,
     max: usize,
-    begun: Duration,
+    started: Duration,
     newer: HashSet<u128>,
     older: HashSet<u128>,
 }
 
-impl Replays {
+impl ReplayCache {
     fn new(keep: Duration, max: usize) -> Self {
-        Self { keep, max, begun: Duration::ZERO, newer: HashSet::new(), older: HashSet::new() }
+        Self { keep, max, started: Duration::ZERO, newer: HashSet::new(), older: HashSet::new() }
     }
 
-    fn note(&mut self, seen: u128, now: Duration) -> Noted {
-        let age = now.saturating_sub(self.begun);
+    fn insert(&mut self, message_digest: u128, now: Duration) -> ReplayCheck {
+        let age = now.saturating_sub(self.started);
         if age >= self.keep {
             let newer = std::mem::take(&mut self.newer);
             self.older = if age < 2 * self.keep { newer } else { HashSet::new() };
-            self.begun = now;
+            self.started = now;
         }
-        if self.newer.contains(&seen) || self.older.contains(&seen) {
-            Noted::Again
+        if self.newer.contains(&message_digest) || self.older.contains(&message_digest) {
+            ReplayCheck::Replay
         } else if self.newer.len() + self.older.len() >= self.max {
-            Noted::Full
+            ReplayCheck::Full
         } else {
-            self.newer.insert(seen);
-            Noted::First
+            self.newer.insert(message_digest);
+            ReplayCheck::First
         }
     }
 }
@@ -169,17 +169,17 @@ mod tests {
 
     use super::*;
 
-    /// The ISAG's own example, as public client code has it, with a secret that was made up.
+    /// The ISAG's example from public client code, with an invented secret.
     const NUMBER: &str = "35100123";
     const SECRET: &str = "secret";
     const STAMP: &str = "0722101010";
     const PASSWORD: &str = "7A1DDEC2061F8155009F26658647D016";
 
-    struct One;
-    impl IsagSps for One {
+    struct OneSp;
+    impl IsagSps for OneSp {
         fn numbered(&self, number: &str) -> Option<IsagSp> {
             let sp = mpss_domain::SpId::issue(LogTime(1_795_437_296_789), ProvinceId::new(44).expect("Guangdong"), 1);
-            // The second is the older one, which is good for a while still.
+            // The second secret is the previous one, still valid during rotation.
             let secrets = [SECRET, "older"].map(|secret| Zeroizing::new(secret.to_owned())).to_vec();
             let known = IsagSp { number: NUMBER.to_owned(), sp, secrets, notice_url: String::new() };
             (number == NUMBER).then_some(known)
@@ -196,7 +196,7 @@ mod tests {
     }
 
     fn login(replays_max: usize) -> Login {
-        Login::new(Arc::new(One), true, Duration::from_secs(300), replays_max)
+        Login::new(Arc::new(OneSp), true, Duration::from_secs(300), replays_max)
     }
 
     fn header(sp: &str, password: &str, stamp: &str) -> RequestHeader {
@@ -204,7 +204,7 @@ mod tests {
         RequestHeader { sp, password, time_stamp: stamp, ..RequestHeader::default() }
     }
 
-    fn told(login: &Login, header: &RequestHeader, message: &[u8], wall: LogTime) -> String {
+    fn admit_result(login: &Login, header: &RequestHeader, message: &[u8], wall: LogTime) -> String {
         match login.admit(header, message, wall, Duration::from_secs(1)) {
             Ok(sp) => sp.number,
             Err(fault) => fault.text().rsplit(' ').next().expect("a word").to_owned(),
@@ -212,14 +212,14 @@ mod tests {
     }
 
     #[test]
-    fn the_rule_is_the_isags() {
+    fn password_digest_matches_the_isag_example() {
         assert_eq!(sp_password(NUMBER, SECRET, STAMP), PASSWORD);
         let now = at("2026-07-22T10:10:15+08:00");
         let login = login(10);
-        assert_eq!(told(&login, &header(NUMBER, PASSWORD, STAMP), b"1", now), NUMBER);
-        assert_eq!(told(&login, &header(NUMBER, &PASSWORD.to_lowercase(), STAMP), b"2", now), NUMBER);
+        assert_eq!(admit_result(&login, &header(NUMBER, PASSWORD, STAMP), b"1", now), NUMBER);
+        assert_eq!(admit_result(&login, &header(NUMBER, &PASSWORD.to_lowercase(), STAMP), b"2", now), NUMBER);
         let older = sp_password(NUMBER, "older", STAMP);
-        assert_eq!(told(&login, &header(NUMBER, &older, STAMP), b"2", now), NUMBER, "while one follows the other");
+        assert_eq!(admit_result(&login, &header(NUMBER, &older, STAMP), b"2", now), NUMBER, "valid during rotation");
         let wrong = PASSWORD.replace('7', "8");
         for (sp, password, stamp) in [
             (NUMBER, wrong.as_str(), STAMP),
@@ -227,20 +227,20 @@ mod tests {
             (NUMBER, &PASSWORD[..30], STAMP),
             (NUMBER, PASSWORD, "0722101011"),
             ("35100124", PASSWORD, STAMP),
-            ("35100124", &sp_password("35100124", NOBODYS_SECRET, STAMP), STAMP),
+            ("35100124", &sp_password("35100124", DUMMY_SECRET, STAMP), STAMP),
         ] {
             assert_eq!(
-                told(&login, &header(sp, password, stamp), b"3", now),
+                admit_result(&login, &header(sp, password, stamp), b"3", now),
                 "sp_not_authenticated",
                 "{sp} {password}"
             );
         }
-        assert_eq!(told(&login, &RequestHeader::default(), b"4", now), "sp_not_authenticated");
+        assert_eq!(admit_result(&login, &RequestHeader::default(), b"4", now), "sp_not_authenticated");
     }
 
     #[test]
-    fn a_time_stamp_is_good_for_five_minutes_both_ways_and_over_new_year() {
-        for (now, stamp, good) in [
+    fn time_stamp_is_valid_for_five_minutes_across_new_year() {
+        for (now, stamp, is_valid) in [
             ("2026-07-22T10:15:10+08:00", STAMP, true),
             ("2026-07-22T10:15:11+08:00", STAMP, false),
             ("2026-07-22T10:05:10+08:00", STAMP, true),
@@ -258,59 +258,59 @@ mod tests {
             ("2026-07-22T02:10:10Z", STAMP, true),
             ("2026-07-22T10:10:10Z", STAMP, false),
         ] {
-            assert_eq!(is_about(stamp, at(now), 300_000), good, "{now} {stamp}");
-            assert!(is_about(&time_stamp(at(now)), at(now), 1_000), "{now}");
+            assert_eq!(is_recent(stamp, at(now), 300_000), is_valid, "{now} {stamp}");
+            assert!(is_recent(&time_stamp(at(now)), at(now), 1_000), "{now}");
             let header = header(NUMBER, &sp_password(NUMBER, SECRET, stamp), stamp);
-            let wanted = if good { NUMBER } else { "time_stamp_not_now" };
-            assert_eq!(told(&login(10), &header, b"1", at(now)), wanted, "{now} {stamp}");
+            let expected = if is_valid { NUMBER } else { "time_stamp_not_now" };
+            assert_eq!(admit_result(&login(10), &header, b"1", at(now)), expected, "{now} {stamp}");
         }
     }
 
     #[test]
-    fn a_message_is_taken_once() {
+    fn replayed_message_is_rejected() {
         let (login, now) = (login(3), at("2026-07-22T10:10:15+08:00"));
         let first = header(NUMBER, PASSWORD, STAMP);
-        assert_eq!(told(&login, &first, b"message", now), NUMBER);
-        assert_eq!(told(&login, &first, b"message", now), "replay_refused");
-        assert_eq!(told(&login, &first, b"another", now), NUMBER);
+        assert_eq!(admit_result(&login, &first, b"message", now), NUMBER);
+        assert_eq!(admit_result(&login, &first, b"message", now), "replay_refused");
+        assert_eq!(admit_result(&login, &first, b"another", now), NUMBER);
         let later = header(NUMBER, &sp_password(NUMBER, SECRET, "0722101012"), "0722101012");
-        assert_eq!(told(&login, &later, b"message", now), NUMBER, "an honest repetition has a new time");
-        // Nothing is forgotten to make room.
-        assert_eq!(told(&login, &later, b"fourth", now), "resources");
-        assert_eq!(told(&login, &first, b"message", now), "replay_refused");
+        assert_eq!(admit_result(&login, &later, b"message", now), NUMBER, "a retry has a new time stamp");
+        // A full cache evicts nothing.
+        assert_eq!(admit_result(&login, &later, b"fourth", now), "resources");
+        assert_eq!(admit_result(&login, &first, b"message", now), "replay_refused");
     }
 
     #[test]
-    fn what_does_not_prove_itself_fills_nothing() {
+    fn unauthenticated_messages_do_not_fill_the_replay_cache() {
         let (login, now) = (login(1), at("2026-07-22T10:10:15+08:00"));
         for round in 0..10_u8 {
-            assert_eq!(told(&login, &header(NUMBER, "00", STAMP), &[round], now), "sp_not_authenticated");
+            assert_eq!(admit_result(&login, &header(NUMBER, "00", STAMP), &[round], now), "sp_not_authenticated");
         }
-        assert_eq!(told(&login, &header(NUMBER, PASSWORD, STAMP), b"m", now), NUMBER);
+        assert_eq!(admit_result(&login, &header(NUMBER, PASSWORD, STAMP), b"m", now), NUMBER);
     }
 
     #[test]
-    fn what_was_seen_is_forgotten_only_when_its_time_is_over() {
-        let mut replays = Replays::new(Duration::from_secs(600), 10);
+    fn replay_cache_keeps_entries_for_the_whole_window() {
+        let mut replays = ReplayCache::new(Duration::from_secs(600), 10);
         let s = Duration::from_secs;
-        assert_eq!(replays.note(1, s(1)), Noted::First);
-        assert_eq!(replays.note(2, s(599)), Noted::First);
-        assert_eq!(replays.note(2, s(1_198)), Noted::Again, "599 s later");
-        assert_eq!(replays.note(3, s(1_199)), Noted::First);
-        assert_eq!(replays.note(2, s(1_199)), Noted::Again);
-        assert_eq!(replays.note(3, s(1_799)), Noted::Again, "600 s later");
-        assert_eq!(replays.note(2, s(2_000)), Noted::First);
-        assert_eq!(replays.note(3, s(9_000)), Noted::First, "all is over");
+        assert_eq!(replays.insert(1, s(1)), ReplayCheck::First);
+        assert_eq!(replays.insert(2, s(599)), ReplayCheck::First);
+        assert_eq!(replays.insert(2, s(1_198)), ReplayCheck::Replay, "599 s later");
+        assert_eq!(replays.insert(3, s(1_199)), ReplayCheck::First);
+        assert_eq!(replays.insert(2, s(1_199)), ReplayCheck::Replay);
+        assert_eq!(replays.insert(3, s(1_799)), ReplayCheck::Replay, "600 s later");
+        assert_eq!(replays.insert(2, s(2_000)), ReplayCheck::First);
+        assert_eq!(replays.insert(3, s(9_000)), ReplayCheck::First, "all entries expired");
     }
 
     #[test]
-    fn where_the_isag_has_checked_only_the_number_counts() {
-        let open = Login::new(Arc::new(One), false, Duration::from_secs(300), 1);
+    fn without_header_check_only_the_sp_number_is_required() {
+        let open = Login::new(Arc::new(OneSp), false, Duration::from_secs(300), 1);
         let now = at("2026-07-22T10:10:15+08:00");
         let header = RequestHeader { sp: Some(NUMBER.to_owned()), ..RequestHeader::default() };
-        assert_eq!(told(&open, &header, b"1", now), NUMBER);
-        assert_eq!(told(&open, &header, b"1", now), NUMBER);
-        let nobody = RequestHeader { sp: Some("35100124".to_owned()), ..RequestHeader::default() };
-        assert_eq!(told(&open, &nobody, b"1", now), "sp_not_authenticated");
+        assert_eq!(admit_result(&open, &header, b"1", now), NUMBER);
+        assert_eq!(admit_result(&open, &header, b"1", now), NUMBER);
+        let unknown = RequestHeader { sp: Some("35100124".to_owned()), ..RequestHeader::default() };
+        assert_eq!(admit_result(&open, &unknown, b"1", now), "sp_not_authenticated");
     }
 }

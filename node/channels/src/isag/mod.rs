@@ -1,16 +1,16 @@
-//! Parlay X over SOAP 1.1 for service providers that are connected through the ISAG (Integrated Service Access
-//! Gateway): payments, and SMS to subscribers, with the header of China Telecom.
+//! Parlay X over SOAP 1.1 for SPs that connect through the ISAG (Integrated Service Access Gateway): payments and SMS
+//! to subscribers, with China Telecom's SOAP header.
 //!
 //! ```text
-//!  message ─▶ envelope ─▶ header ─▶ login ─▶ operation ─▶ charging ─▶ purchases, refunds ─▶ answer in the same names
-//!                                         └▶ texting ─▶ outbox ─────────────────────▶
-//!                                └▶ notified: what the ISAG tells of texts that go by way of it
-//!                                                 each may end with ─▶ fault
+//!  message ─▶ envelope ─▶ header ─▶ login ─▶ operation ─▶ charging ─▶ purchases, refunds ─▶ response
+//!                                │        └▶ send_sms ─▶ outbox ────────────────────────▶
+//!                                └▶ sms_notification: delivery receipts and inbound SMS from the ISAG
+//!                                                 any step may end with ─▶ fault
 //! ```
 //!
-//! What comes in is read tolerantly, because clients of many years write it in many ways; what goes out is written in
-//! one way. Success is HTTP 200 with an empty element, a fault is HTTP 500. It is a router of its own beside the
-//! callers': its requests wait for subscribers, so they have a deadline and a bound of their own.
+//! Requests are parsed leniently, because clients differ widely. Responses have one format, in the namespaces of the
+//! request. Success is HTTP 200 and a fault is HTTP 500. This router is separate from the public API's: its requests
+//! wait for subscribers, so they have their own timeout and in-flight limit.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -39,8 +39,8 @@ use mpss_http::problem::PROBLEM_JSON;
 use mpss_http::rate_limit::Rates;
 use mpss_http::route_metrics::RouteMetrics;
 use mpss_http::whole_body::{BodyBounds, whole_body};
-use send_sms::{Texting, Texts};
-use sms_notification::Told;
+use send_sms::{SmsOperation, SmsRequest};
+use sms_notification::Notification;
 
 mod charging;
 mod fault;
@@ -62,8 +62,8 @@ use fault::{Code, Fault, unknown};
 use header::RequestHeader;
 use login::Login;
 use operation::Operation;
-use purchases::{Purchases, Served};
-use wsdl::{Part, described};
+use purchases::{Purchases, ServingPurchases};
+use wsdl::{Part, wsdl_document};
 
 /// Path of the SOAP interfaces.
 const PATH: &str = "/isag/services/{interface}";
@@ -73,60 +73,60 @@ const XML: HeaderValue = HeaderValue::from_static("text/xml; charset=utf-8");
 
 /// Shared state of the ISAG handlers. Cheap to clone.
 #[derive(Clone)]
-struct IsagDoor(Arc<IsagParts>);
+struct IsagState(Arc<IsagParts>);
 
 struct IsagParts {
     context: Context,
     serving: Serving,
     purchases: Arc<dyn Purchases>,
     login: Login,
-    /// Processor of inbound SMS that come through the ISAG.
-    words: Words,
+    /// Processor of inbound SMS that arrive through the ISAG.
+    inbound_sms: Words,
     body: BodyBounds,
-    /// Rate limits of each SP for texts.
-    text_rates: Rates,
+    /// Rate limit of each SP for sending SMS.
+    sms_rates: Rates,
 }
 
-/// The door of a node, and what counts its requests.
+/// Returns the ISAG router and its counter of requests in flight.
 pub fn router(context: Context, serving: Serving, sps: Arc<dyn IsagSps>) -> (Router, InFlight) {
-    let purchases = Arc::new(Served { context: context.clone(), serving: serving.clone() });
-    router_over(context, serving, sps, purchases)
+    let purchases = Arc::new(ServingPurchases { context: context.clone(), serving: serving.clone() });
+    router_with(context, serving, sps, purchases)
 }
 
-/// The same over these purchases.
-fn router_over(
+/// Like [`router`], with the given implementation of purchases.
+fn router_with(
     context: Context,
     serving: Serving,
     sps: Arc<dyn IsagSps>,
     purchases: Arc<dyn Purchases>,
 ) -> (Router, InFlight) {
-    let (isag, door) = (&context.settings.isag, &context.settings.door);
+    let (isag, http) = (&context.settings.isag, &context.settings.door);
     let login = Login::new(sps, isag.checks_headers(), isag.time_stamp_window(), isag.replays_max);
-    let body_deadline = Duration::from_millis(door.header_deadline_ms);
+    let body_deadline = Duration::from_millis(http.header_deadline_ms);
     let body = BodyBounds { bytes_max: isag.message_bytes_max, deadline: body_deadline };
     let in_flight = InFlight::new(isag.requests_in_flight_max);
     let guard = Guard(Arc::new(GuardParts {
         clock: Arc::clone(&context.seams.clock),
         in_flight: in_flight.clone(),
         pacer: Pacer::new(&context.seams.spawner),
-        deadline: isag.patience() + Duration::from_millis(door.request_deadline_ms),
+        deadline: isag.patience() + Duration::from_millis(http.request_deadline_ms),
         body_deadline,
         metrics: RouteMetrics::new([(PATH, Method::GET), (PATH, Method::POST)]),
         deadline_header: None,
         deadline_of_path: |_| None,
     }));
-    let text_rates = Rates::new(isag.text_requests_per_second, &*context.seams.random);
-    let words = Words::new(context.clone());
-    let parts = IsagParts { context, serving, purchases, login, words, body, text_rates };
+    let sms_rates = Rates::new(isag.text_requests_per_second, &*context.seams.random);
+    let inbound_sms = Words::new(context.clone());
+    let parts = IsagParts { context, serving, purchases, login, inbound_sms, body, sms_rates };
     let router = Router::new()
-        .route(PATH, get(describe).post(take))
+        .route(PATH, get(describe).post(handle))
         .layer(guard)
         .layer(axum::middleware::map_response(as_fault))
-        .with_state(IsagDoor(Arc::new(parts)));
+        .with_state(IsagState(Arc::new(parts)));
     (router, in_flight)
 }
 
-/// Turns errors of the guard into SOAP faults.
+/// Converts the guard's problem documents to SOAP faults.
 async fn as_fault(response: Response) -> Response {
     if response.headers().get(CONTENT_TYPE) != Some(&PROBLEM_JSON) {
         return response;
@@ -136,10 +136,10 @@ async fn as_fault(response: Response) -> Response {
         StatusCode::GATEWAY_TIMEOUT => unknown(),
         _ => Code::Service.with(["internal"]),
     };
-    faulty(&fault, Names::served(Family::ParlayX))
+    fault_response(&fault, Names::served(Family::ParlayX))
 }
 
-fn faulty(fault: &Fault, names: Names) -> Response {
+fn fault_response(fault: &Fault, names: Names) -> Response {
     let mut response = xml(StatusCode::INTERNAL_SERVER_ERROR, fault.written(names));
     if matches!(fault, Fault::Coded(Code::NoResources, _)) {
         response.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
@@ -155,56 +155,56 @@ fn interface_named(name: &str) -> Option<Interface> {
     Interface::ALL.into_iter().find(|interface| interface.name() == name)
 }
 
-/// Serves the description.
+/// Serves the WSDL.
 async fn describe(
-    State(door): State<IsagDoor>,
+    State(isag): State<IsagState>,
     Path(name): Path<String>,
     tls: Option<axum::Extension<OverTls>>,
     uri: Uri,
     headers: HeaderMap,
 ) -> Response {
-    let part = Part::asked(uri.query().unwrap_or_default());
-    let services = format!("{}://{}/isag/services", tls.map_or("http", |_| "https"), door.0.host(&headers));
+    let part = Part::requested(uri.query().unwrap_or_default());
+    let services = format!("{}://{}/isag/services", tls.map_or("http", |_| "https"), isag.0.host(&headers));
     match (interface_named(&name), part) {
         (Some(interface), Some((part, family))) => {
-            xml(StatusCode::OK, described(part, interface, family, &format!("{services}/{}", interface.name())))
+            xml(StatusCode::OK, wsdl_document(part, interface, family, &format!("{services}/{}", interface.name())))
         }
         (None, Some((Part::Service, _))) if name == notification_wsdl::INTERFACE => {
-            xml(StatusCode::OK, notification_wsdl::described(&services))
+            xml(StatusCode::OK, notification_wsdl::wsdl_document(&services))
         }
         _ => StatusCode::NOT_FOUND.into_response(),
     }
 }
 
-/// Takes a message.
-async fn take(State(door): State<IsagDoor>, Path(name): Path<String>, request: Request) -> Response {
-    let used = door.0.context.settings.isag_texts.is_used();
+/// Handles a SOAP request.
+async fn handle(State(isag): State<IsagState>, Path(name): Path<String>, request: Request) -> Response {
+    let used = isag.0.context.settings.isag_texts.is_used();
     let interface = interface_named(&name).filter(|interface| *interface != Interface::SmsNotification || used);
     let Some(interface) = interface else { return StatusCode::NOT_FOUND.into_response() };
     let (parts, body) = request.into_parts();
-    match door.0.answer(interface, &parts.headers, body).await {
-        Ok(answer) => xml(StatusCode::OK, answer),
+    match isag.0.respond(interface, &parts.headers, body).await {
+        Ok(body) => xml(StatusCode::OK, body),
         Err((fault, names)) => {
             tracing::info!(interface = interface.name(), code = fault.code(), text = fault.text(), "answered a fault");
             metrics::counter!("mpss_isag_faults_total", "code" => fault.code().to_owned()).increment(1);
-            faulty(&fault, names)
+            fault_response(&fault, names)
         }
     }
 }
 
 impl IsagParts {
-    /// The host by which this node is asked; where it listens, when it was not said or can not be one.
+    /// Returns the `Host` header, or the listen address if the header is missing or invalid.
     fn host(&self, headers: &HeaderMap) -> String {
         let is_host = |text: &&str| {
             let allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'-' | b':' | b'[' | b']');
             (1..=255).contains(&text.len()) && text.bytes().all(allowed)
         };
-        let asked = headers.get(HOST).and_then(|host| host.to_str().ok()).filter(is_host);
-        asked.map_or_else(|| self.context.settings.listen.public.to_string(), str::to_owned)
+        let requested = headers.get(HOST).and_then(|host| host.to_str().ok()).filter(is_host);
+        requested.map_or_else(|| self.context.settings.listen.public.to_string(), str::to_owned)
     }
 
-    /// The answer to a message, or a fault and the names it is told in.
-    async fn answer(&self, interface: Interface, headers: &HeaderMap, body: Body) -> Result<String, (Fault, Names)> {
+    /// Returns the response to a message, or a fault with the namespaces to write it in.
+    async fn respond(&self, interface: Interface, headers: &HeaderMap, body: Body) -> Result<String, (Fault, Names)> {
         let unnamed = |fault: Fault| (fault, Names::served(Family::ParlayX));
         is_xml(headers).map_err(unnamed)?;
         let clock = &self.context.seams.clock;
@@ -219,30 +219,30 @@ impl IsagParts {
         }
         let header = RequestHeader::read(&envelope.headers).map_err(named)?;
         if interface == Interface::SmsNotification {
-            let caller = self.is_the_isag(&header).map_err(named)?;
+            let caller = self.authenticate_isag(&header).map_err(named)?;
             caller.record();
-            let told = Told::read(&envelope.body).map_err(named)?;
-            self.take_notice(caller, &header, &told).await.map_err(named)?;
-            return Ok(answered(interface, told.operation(), names, None));
+            let notification = Notification::read(&envelope.body).map_err(named)?;
+            self.handle_notification(caller, &header, &notification).await.map_err(named)?;
+            return Ok(success_response(interface, notification.operation(), names, None));
         }
         let (wall, monotonic) = (LogTime(clock.real_ms()), clock.monotonic());
         let sp = self.login.admit(&header, &message, wall, monotonic).map_err(named)?;
         let caller = Caller::new(Who::Sp(sp.sp), self.login.proof());
         caller.record();
         if interface == Interface::SendSms {
-            let texts = Texts::read(&envelope.body).map_err(named)?;
-            let texting = Texting { door: self, sp: &sp, header: &header, caller };
-            return texting.perform(&texts, names).await.map_err(named);
+            let sms_operation = SmsOperation::read(&envelope.body).map_err(named)?;
+            let sms_request = SmsRequest { isag: self, sp: &sp, header: &header, caller };
+            return sms_request.perform(&sms_operation, names).await.map_err(named);
         }
         let operation = Operation::read(interface, &envelope.body).map_err(named)?;
-        let charging = Charging { door: self, sp: &sp, header: &header, caller };
+        let charging = Charging { isag: self, sp: &sp, header: &header, caller };
         let result = charging.perform(&operation).await.map_err(named)?;
-        Ok(answered(interface, operation.name(), names, result.as_deref()))
+        Ok(success_response(interface, operation.name(), names, result.as_deref()))
     }
 }
 
-/// The message that says that an operation was done, with its result where it has one.
-fn answered(interface: Interface, operation: &str, names: Names, result: Option<&str>) -> String {
+/// Returns the success response of `operation`, with its result if it has one.
+fn success_response(interface: Interface, operation: &str, names: Names, result: Option<&str>) -> String {
     in_envelope(None, |body| {
         let element = format!("ns1:{operation}Response");
         body.element(&element, &[("xmlns:ns1", &names.local(interface))], |inside| {
@@ -251,9 +251,9 @@ fn answered(interface: Interface, operation: &str, names: Names, result: Option<
     })
 }
 
-/// A message of SOAP 1.1 is `text/xml` in UTF-8.
+/// Checks that the content type is XML in UTF-8, as SOAP 1.1 requires.
 fn is_xml(headers: &HeaderMap) -> Result<(), Fault> {
-    let refused = |why: &str| Err(Fault::Soap("soapenv:Client", why.to_owned()));
+    let reject = |reason: &str| Err(Fault::Soap("soapenv:Client", reason.to_owned()));
     let given = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let mut parts = given.split(';').map(str::trim);
     let media = parts.next().unwrap_or_default();
@@ -261,12 +261,12 @@ fn is_xml(headers: &HeaderMap) -> Result<(), Fault> {
         return Err(Fault::from(mpss_gateways::soap::NotSoap::Version));
     }
     if !["text/xml", "application/xml"].iter().any(|known| media.eq_ignore_ascii_case(known)) {
-        return refused("a message is text/xml");
+        return reject("a message is text/xml");
     }
     let charset = parts.filter_map(|part| part.split_once('=')).find(|(name, _)| name.eq_ignore_ascii_case("charset"));
     match charset.map(|(_, charset)| charset.trim_matches(['"', '\'']).to_ascii_lowercase()) {
         None => Ok(()),
         Some(charset) if matches!(charset.as_str(), "utf-8" | "utf8" | "us-ascii") => Ok(()),
-        Some(_) => refused("a message is in UTF-8"),
+        Some(_) => reject("a message is in UTF-8"),
     }
 }

@@ -1,4 +1,4 @@
-//! WSDL of the notification interface that SPs implement. Served so that whoever writes an SP has it.
+//! WSDL of the notification interface that SPs implement, served for SP developers.
 
 use mpss_gateways::isag::{NOTICES, NOTIFY};
 use mpss_gateways::parlay_x::NOTIFY_HEADER;
@@ -7,13 +7,13 @@ use mpss_gateways::soap::Written;
 
 use super::wsdl::{HTTP, SOAP, WSDL, XSD};
 
-/// Its name, and where its description is.
+/// Name of the interface, and the last path segment of its WSDL.
 pub(super) const INTERFACE: &str = "DeliveryNotification";
 
-/// A field: its name, its type, and how often it must be there.
+/// A field: name, type and `minOccurs`.
 type Field = (&'static str, &'static str, &'static str);
 
-const NOTICE: &[Field] = &[
+const NOTIFICATION_FIELDS: &[Field] = &[
     ("noticeIdentifier", "xsd:string", "1"),
     ("eventNumber", "xsd:unsignedLong", "0"),
     ("kind", "n:Kind", "1"),
@@ -30,15 +30,15 @@ const NOTICE: &[Field] = &[
     ("endUserMasked", "xsd:string", "1"),
     ("deliverBy", "xsd:dateTime", "1"),
 ];
-const RECIPIENT: &[Field] =
+const RECIPIENT_FIELDS: &[Field] =
     &[("name", "xsd:string", "1"), ("phone", "xsd:string", "1"), ("address", "xsd:string", "1")];
-const ANSWER: &[Field] = &[("orderIdentifier", "xsd:string", "1"), ("result", "n:Result", "1")];
+const RESPONSE_FIELDS: &[Field] = &[("orderIdentifier", "xsd:string", "1"), ("result", "n:Result", "1")];
 
-/// The whole description, below `services`, where those of the door are.
-pub(super) fn described(services: &str) -> String {
+/// Returns the WSDL. `services` is the base URL of the ISAG interfaces.
+pub(super) fn wsdl_document(services: &str) -> String {
     let (response, header) = (format!("{NOTIFY}Response"), format!("{services}/AmountCharging?xsd=common&names=ctcc"));
     Written::document(|root| {
-        let spaces = [
+        let namespaces = [
             ("name", INTERFACE),
             ("targetNamespace", NOTICES),
             ("xmlns:n", NOTICES),
@@ -47,16 +47,16 @@ pub(super) fn described(services: &str) -> String {
             ("xmlns:soap", SOAP),
             ("xmlns:xsd", XSD),
         ];
-        root.element("wsdl:definitions", &spaces, |wsdl| {
+        root.element("wsdl:definitions", &namespaces, |wsdl| {
             wsdl.element("wsdl:types", &[], |types| {
                 let schema = [("targetNamespace", NOTICES), ("elementFormDefault", "qualified")];
                 types.element("xsd:schema", &schema, |schema| {
                     schema.empty("xsd:import", &[("namespace", CTCC_COMMON), ("schemaLocation", &header)]);
                     choice(schema, "Kind", ["deliver", "cancel"]);
                     choice(schema, "Result", ["accepted", "refused"]);
-                    record(schema, "Recipient", RECIPIENT);
-                    record(schema, "Notice", NOTICE);
-                    record(schema, "Answer", ANSWER);
+                    record(schema, "Recipient", RECIPIENT_FIELDS);
+                    record(schema, "Notice", NOTIFICATION_FIELDS);
+                    record(schema, "Answer", RESPONSE_FIELDS);
                     list(schema, NOTIFY, ("notice", "n:Notice", "1"));
                     list(schema, &response, ("answer", "n:Answer", "0"));
                 });
@@ -77,16 +77,16 @@ pub(super) fn described(services: &str) -> String {
                     operation.empty("wsdl:output", &[("message", &format!("n:{response}"))]);
                 });
             });
-            bound(wsdl);
+            write_binding(wsdl);
         });
     })
 }
 
-fn bound(wsdl: &mut Written) {
+fn write_binding(wsdl: &mut Written) {
     let binding = format!("{INTERFACE}Binding");
-    wsdl.element("wsdl:binding", &[("name", &binding), ("type", &format!("n:{INTERFACE}"))], |bound| {
-        bound.empty("soap:binding", &[("style", "document"), ("transport", HTTP)]);
-        bound.element("wsdl:operation", &[("name", NOTIFY)], |operation| {
+    wsdl.element("wsdl:binding", &[("name", &binding), ("type", &format!("n:{INTERFACE}"))], |element| {
+        element.empty("soap:binding", &[("style", "document"), ("transport", HTTP)]);
+        element.element("wsdl:operation", &[("name", NOTIFY)], |operation| {
             operation.empty("soap:operation", &[("soapAction", ""), ("style", "document")]);
             operation.element("wsdl:input", &[], |input| {
                 let message = format!("n:{NOTIFY_HEADER}");
@@ -98,7 +98,7 @@ fn bound(wsdl: &mut Written) {
     });
     wsdl.element("wsdl:service", &[("name", &format!("{INTERFACE}Service"))], |service| {
         service.element("wsdl:port", &[("name", INTERFACE), ("binding", &format!("n:{binding}"))], |port| {
-            // Where an SP is, is agreed with each.
+            // A placeholder: each SP has its own address.
             port.empty("soap:address", &[("location", "http://sp.example/isag/notices")]);
         });
     });
@@ -107,29 +107,29 @@ fn bound(wsdl: &mut Written) {
 fn record(schema: &mut Written, name: &str, fields: &[Field]) {
     schema.element("xsd:complexType", &[("name", name)], |kind| {
         kind.element("xsd:sequence", &[], |sequence| {
-            for (name, kind, least) in fields {
-                sequence.empty("xsd:element", &[("name", *name), ("type", *kind), ("minOccurs", *least)]);
+            for (name, kind, min_occurs) in fields {
+                sequence.empty("xsd:element", &[("name", *name), ("type", *kind), ("minOccurs", *min_occurs)]);
             }
         });
     });
 }
 
-fn list(schema: &mut Written, name: &str, (item, kind, least): Field) {
+fn list(schema: &mut Written, name: &str, (item, kind, min_occurs): Field) {
     schema.element("xsd:element", &[("name", name)], |element| {
         element.element("xsd:complexType", &[], |all| {
             all.element("xsd:sequence", &[], |sequence| {
-                let item = [("name", item), ("type", kind), ("minOccurs", least), ("maxOccurs", "unbounded")];
+                let item = [("name", item), ("type", kind), ("minOccurs", min_occurs), ("maxOccurs", "unbounded")];
                 sequence.empty("xsd:element", &item);
             });
         });
     });
 }
 
-fn choice(schema: &mut Written, name: &str, words: [&str; 2]) {
+fn choice(schema: &mut Written, name: &str, values: [&str; 2]) {
     schema.element("xsd:simpleType", &[("name", name)], |kind| {
         kind.element("xsd:restriction", &[("base", "xsd:string")], |restriction| {
-            for word in words {
-                restriction.empty("xsd:enumeration", &[("value", word)]);
+            for value in values {
+                restriction.empty("xsd:enumeration", &[("value", value)]);
             }
         });
     });

@@ -1,5 +1,4 @@
-//! Operations of Parlay X Payment that SPs may call, read from the body of a message. Parts are known by their names,
-//! whatever namespace they are in and in whatever order they come.
+//! Parsing of Parlay X Payment operations from a SOAP body. Parts are matched by name, in any namespace and order.
 
 use mpss_core::amount::parse_yuan;
 use mpss_domain::{Money, Msisdn};
@@ -10,25 +9,25 @@ use serde::Serialize;
 
 use super::fault::{Code, Fault};
 
-/// Characters of a reference code or of the number of a reservation at most.
+/// Maximum length of a reference code or reservation id, in characters.
 const REFERENCE_CHARS_MAX: usize = 64;
-/// Characters of a description at most.
+/// Maximum length of a description, in characters.
 const DESCRIPTION_CHARS_MAX: usize = 500;
-/// Currency codes taken for yuan; `0` and nothing, too.
+/// Currency codes that mean yuan. The currency may also be omitted.
 const CURRENCIES: [&str; 4] = ["CNY", "156", "RMB", "0"];
-/// The same for whoever is told.
-const CURRENCIES_TOLD: &str = "CNY, 156, RMB, 0";
+/// [`CURRENCIES`] as listed in a fault.
+const CURRENCY_LIST: &str = "CNY, 156, RMB, 0";
 
 /// Charging information of a request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(crate) struct Charge {
-    /// For the record.
+    /// Free-form description; used as the note of a refund.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) description: Option<String>,
     /// Amount in fen.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) amount: Option<Money>,
-    /// The charging code: a product.
+    /// The charging code: a product, or for a refund the original charge.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) code: Option<String>,
 }
@@ -37,28 +36,28 @@ pub(crate) struct Charge {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Operation {
-    /// Charge the subscriber.
+    /// Charges the subscriber.
     ChargeAmount { user: Shown<Msisdn>, charge: Charge, reference: String },
-    /// Give back what was charged.
+    /// Refunds a charge.
     RefundAmount { user: Shown<Msisdn>, charge: Charge, reference: String },
-    /// Hold an amount.
+    /// Holds an amount.
     ReserveAmount { user: Shown<Msisdn>, charge: Charge },
-    /// Hold more.
+    /// Increases a hold. Not supported.
     ReserveAdditionalAmount { reservation: String },
-    /// Take what is held, all or a part.
+    /// Captures all or part of a hold.
     ChargeReservation { reservation: String, charge: Charge, reference: String },
-    /// Let go of what is held.
+    /// Releases a hold.
     ReleaseReservation { reservation: String },
 }
 
 impl Operation {
-    /// Reads what `body` asks of `interface`.
+    /// Parses an operation of `interface` from `body`.
     ///
     /// # Errors
-    /// A fault that names the part to blame.
+    /// A fault that names the invalid part.
     pub(crate) fn read(interface: Interface, body: &Element) -> Result<Self, Fault> {
         match Names::of_local(&body.namespace) {
-            Some((_, asked)) if asked == interface => Self::of(interface, body),
+            Some((_, requested)) if requested == interface => Self::of(interface, body),
             _ => Err(Fault::Soap("soapenv:Client", format!("no message of {} is in this namespace", interface.name()))),
         }
     }
@@ -88,13 +87,13 @@ impl Operation {
                 Self::ReleaseReservation { reservation: reservation()? }
             }
             (_, name) => {
-                let what = format!("{} has no operation {name}", interface.name());
-                return Err(Fault::Soap("soapenv:Client", what));
+                let reason = format!("{} has no operation {name}", interface.name());
+                return Err(Fault::Soap("soapenv:Client", reason));
             }
         })
     }
 
-    /// Its name, as it is answered.
+    /// Returns the operation's name in the WSDL.
     pub(crate) const fn name(&self) -> &'static str {
         match self {
             Self::ChargeAmount { .. } => "chargeAmount",
@@ -108,7 +107,7 @@ impl Operation {
 }
 
 impl Charge {
-    /// `charge`, or what stood in its place in version 2.0: `amount` and `billingText`.
+    /// Parses `charge`, or its version 2.0 equivalents `amount` and `billingText`.
     fn read(body: &Element) -> Result<Self, Fault> {
         let charge = part(body, "charge")?;
         let (inside, text) = match charge {
@@ -124,7 +123,7 @@ impl Charge {
         }
         let currency = part(inside, "currency")?.and_then(Element::word);
         if currency.is_some_and(|currency| !CURRENCIES.contains(&currency.to_ascii_uppercase().as_str())) {
-            return Err(Code::InputChoice.with(["charge.currency", CURRENCIES_TOLD]));
+            return Err(Code::InputChoice.with(["charge.currency", CURRENCY_LIST]));
         }
         let amount = part(inside, "amount")?.and_then(Element::word).map(yuan).transpose()?;
         let code = part(inside, "code")?.and_then(Element::word);
@@ -135,7 +134,7 @@ impl Charge {
     }
 }
 
-/// A part that may be there once.
+/// Returns an optional part that must not be repeated.
 fn part<'a>(parent: &'a Element, name: &'static str) -> Result<Option<&'a Element>, Fault> {
     let mut found = parent.children.iter().filter(|child| child.name == name);
     match (found.next(), found.next()) {
@@ -155,12 +154,12 @@ fn reference_of(body: &Element, name: &'static str) -> Result<String, Fault> {
     text.map(str::to_owned).ok_or_else(|| Fault::input(name))
 }
 
-/// 1 to 64 visible ASCII characters.
+/// Returns `true` for 1 to 64 visible ASCII characters.
 fn is_reference(text: &str) -> bool {
     (1..=REFERENCE_CHARS_MAX).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_graphic())
 }
 
-/// `xsd:decimal` in yuan, as far as it is whole fen: a plus in front and zeros at both ends mean nothing.
+/// Parses an `xsd:decimal` in yuan that is a whole number of fen. Accepts a leading `+` and leading or trailing zeros.
 fn yuan(text: &str) -> Result<Money, Fault> {
     // `xsd:decimal` needs no digit before the point.
     let fen = parse_yuan(&format!("0{}", text.strip_prefix('+').unwrap_or(text)));
@@ -180,7 +179,7 @@ mod tests {
         read(format!("<n:{name} xmlns:n='{namespace}'>{parts}</n:{name}>").as_bytes()).expect("a body")
     }
 
-    fn charged(parts: &str) -> Result<Operation, Fault> {
+    fn parse_charge(parts: &str) -> Result<Operation, Fault> {
         Operation::read(Interface::AmountCharging, &body("chargeAmount", parts))
     }
 
@@ -188,55 +187,55 @@ mod tests {
     const REFERENCE: &str = "<n:referenceCode>R-1</n:referenceCode>";
 
     #[test]
-    fn parts_are_found_wherever_they_stand() {
+    fn parts_are_found_in_any_order_and_namespace() {
         let number = Msisdn::new(18_912_345_678).expect("a number");
         let whole =
             Charge { description: Some("a ticket".into()), amount: Some(Money::yuan(10)), code: Some("G1".into()) };
-        let wanted = Operation::ChargeAmount { user: Shown(number), charge: whole, reference: "R-1".into() };
+        let expected = Operation::ChargeAmount { user: Shown(number), charge: whole, reference: "R-1".into() };
         for charge in [
             "<n:charge><description>a ticket</description><currency>CNY</currency><amount>10</amount><code>G1</code></n:charge>",
             "<charge><n:code>G1</n:code><n:amount>+010.00</n:amount><n:currency/><n:description> a ticket </n:description></charge>",
             "<n:charge><code>G1</code><currency>rmb</currency><amount>10.000</amount><description>a ticket</description></n:charge>",
             "<code>G1</code><n:amount>10.0</n:amount><billingText>a ticket</billingText>",
         ] {
-            assert_eq!(charged(&format!("{REFERENCE}{charge}{USER}")).as_ref(), Ok(&wanted), "{charge}");
+            assert_eq!(parse_charge(&format!("{REFERENCE}{charge}{USER}")).as_ref(), Ok(&expected), "{charge}");
         }
         for user in ["tel:+8618912345678", "+8618912345678", "18912345678", " 8618912345678 "] {
             let parts =
                 format!("<endUserIdentifier>{user}</endUserIdentifier><charge><code>G1</code></charge>{REFERENCE}");
-            assert!(matches!(charged(&parts), Ok(Operation::ChargeAmount { user, .. }) if user == Shown(number)));
+            assert!(matches!(parse_charge(&parts), Ok(Operation::ChargeAmount { user, .. }) if user == Shown(number)));
         }
     }
 
     #[test]
-    fn a_part_that_can_not_be_so_is_named() {
-        let told = |parts: String| {
-            let fault = charged(&parts).expect_err(&parts);
+    fn fault_names_the_invalid_part() {
+        let fault_of = |parts: String| {
+            let fault = parse_charge(&parts).expect_err(&parts);
             format!("{} {}", fault.code(), fault.text().rsplit(' ').next().expect("a word"))
         };
         let charge = |inside: &str| format!("{USER}<charge>{inside}</charge>{REFERENCE}");
-        assert_eq!(told(format!("<charge/>{REFERENCE}")), "SVC0004 endUserIdentifier");
+        assert_eq!(fault_of(format!("<charge/>{REFERENCE}")), "SVC0004 endUserIdentifier");
         assert_eq!(
-            told(format!("<endUserIdentifier>sip:x@y</endUserIdentifier><charge/>{REFERENCE}")),
+            fault_of(format!("<endUserIdentifier>sip:x@y</endUserIdentifier><charge/>{REFERENCE}")),
             "SVC0004 endUserIdentifier"
         );
-        assert_eq!(told(format!("{USER}{USER}<charge/>{REFERENCE}")), "SVC0002 endUserIdentifier");
-        assert_eq!(told(format!("{USER}<charge/>")), "SVC0002 referenceCode");
+        assert_eq!(fault_of(format!("{USER}{USER}<charge/>{REFERENCE}")), "SVC0002 endUserIdentifier");
+        assert_eq!(fault_of(format!("{USER}<charge/>")), "SVC0002 referenceCode");
         assert_eq!(
-            told(format!("{USER}<charge/><referenceCode>{}</referenceCode>", "r".repeat(65))),
+            fault_of(format!("{USER}<charge/><referenceCode>{}</referenceCode>", "r".repeat(65))),
             "SVC0002 referenceCode"
         );
-        assert_eq!(told(format!("{USER}<charge/><referenceCode>a b</referenceCode>")), "SVC0002 referenceCode");
-        assert_eq!(told(charge("<amount>1,00</amount>")), "SVC0002 charge.amount");
-        assert_eq!(told(charge("<amount>.</amount>")), "SVC0002 charge.amount");
-        assert_eq!(told(charge("<amount>-1</amount>")), "SVC0002 charge.amount");
-        assert_eq!(told(charge("<amount>0.001</amount>")), "SVC0002 charge.amount");
-        assert_eq!(told(charge("<amount>1e3</amount>")), "SVC0002 charge.amount");
-        assert_eq!(told(charge("<amount>99999999999999999999</amount>")), "SVC0002 charge.amount");
-        assert_eq!(told(charge("<amount>1</amount><amount>2</amount>")), "SVC0002 amount");
-        assert_eq!(told(charge("<currency>USD</currency>")), "SVC0003 0");
-        assert_eq!(told(charge("<code>商品</code>")), "SVC0002 charge.code");
-        assert_eq!(told(charge("<description>a</description><description>b</description>")), "POL0012 charge");
+        assert_eq!(fault_of(format!("{USER}<charge/><referenceCode>a b</referenceCode>")), "SVC0002 referenceCode");
+        assert_eq!(fault_of(charge("<amount>1,00</amount>")), "SVC0002 charge.amount");
+        assert_eq!(fault_of(charge("<amount>.</amount>")), "SVC0002 charge.amount");
+        assert_eq!(fault_of(charge("<amount>-1</amount>")), "SVC0002 charge.amount");
+        assert_eq!(fault_of(charge("<amount>0.001</amount>")), "SVC0002 charge.amount");
+        assert_eq!(fault_of(charge("<amount>1e3</amount>")), "SVC0002 charge.amount");
+        assert_eq!(fault_of(charge("<amount>99999999999999999999</amount>")), "SVC0002 charge.amount");
+        assert_eq!(fault_of(charge("<amount>1</amount><amount>2</amount>")), "SVC0002 amount");
+        assert_eq!(fault_of(charge("<currency>USD</currency>")), "SVC0003 0");
+        assert_eq!(fault_of(charge("<code>商品</code>")), "SVC0002 charge.code");
+        assert_eq!(fault_of(charge("<description>a</description><description>b</description>")), "POL0012 charge");
     }
 
     #[test]

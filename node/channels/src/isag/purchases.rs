@@ -1,4 +1,4 @@
-//! The seam to the serving side: purchases that an SP starts and the subscriber has to confirm.
+//! Interface to the serving side, for purchases that an SP starts and the subscriber confirms.
 
 use std::time::Duration;
 
@@ -11,50 +11,54 @@ use mpss_domain::orders::OrderEvent;
 use mpss_domain::{Order, OrderId, Refusal, Reply, State};
 use mpss_runtime::BoxFuture;
 
-/// Progress of a purchase.
+/// Status of a purchase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Standing {
-    /// The subscriber has confirmed, and the money is taken or held.
+pub(crate) enum PurchaseStatus {
+    /// The subscriber has confirmed, and the money is debited or held.
     Agreed,
-    /// It comes to nothing.
+    /// The purchase failed.
     Refused(Refusal),
-    /// Nobody knows yet.
+    /// The purchase is not decided yet.
     Open,
 }
 
 /// Starts, confirms and ends purchases for the ISAG.
 pub(crate) trait Purchases: Send + Sync + 'static {
-    /// Starts one: the subscriber is asked. The outcome names the order.
-    fn begin(&self, request: CallerRequest, ask: AskCharge) -> BoxFuture<'_, Result<Reply, RequestError>>;
+    /// Starts a purchase and requests the subscriber's confirmation. The outcome names the order.
+    fn begin(&self, request: CallerRequest, charge: AskCharge) -> BoxFuture<'_, Result<Reply, RequestError>>;
 
-    /// Its progress, once it is decided or the patience is over.
-    fn decided(&self, order: OrderId, patience: Duration) -> BoxFuture<'_, Standing>;
+    /// Waits until the purchase is decided or `timeout` elapses, and returns its status.
+    fn decided(&self, order: OrderId, timeout: Duration) -> BoxFuture<'_, PurchaseStatus>;
 
-    /// Takes what is held for so many pieces of an order; the others are given up.
-    fn take(&self, request: CallerRequest, order: OrderId, quantity: u32)
-    -> BoxFuture<'_, Result<Reply, RequestError>>;
+    /// Captures the hold for `quantity` units of an order and releases the rest.
+    fn capture(
+        &self,
+        request: CallerRequest,
+        order: OrderId,
+        quantity: u32,
+    ) -> BoxFuture<'_, Result<Reply, RequestError>>;
 
-    /// Lets go of what is held for an order.
-    fn let_go(&self, request: CallerRequest, order: OrderId) -> BoxFuture<'_, Result<Reply, RequestError>>;
+    /// Releases the hold of an order.
+    fn release(&self, request: CallerRequest, order: OrderId) -> BoxFuture<'_, Result<Reply, RequestError>>;
 }
 
-/// The serving side of this node.
-pub(crate) struct Served {
+/// [`Purchases`] implemented by this node's serving side.
+pub(crate) struct ServingPurchases {
     pub(crate) context: Context,
     pub(crate) serving: Serving,
 }
 
-impl Purchases for Served {
-    fn begin(&self, request: CallerRequest, ask: AskCharge) -> BoxFuture<'_, Result<Reply, RequestError>> {
-        Box::pin(self.serving.ask_charge(request, ask))
+impl Purchases for ServingPurchases {
+    fn begin(&self, request: CallerRequest, charge: AskCharge) -> BoxFuture<'_, Result<Reply, RequestError>> {
+        Box::pin(self.serving.ask_charge(request, charge))
     }
 
-    fn decided(&self, order: OrderId, patience: Duration) -> BoxFuture<'_, Standing> {
-        let find = move |state: &State| state.order(order).and_then(standing);
-        Box::pin(async move { wait_for_state(&self.context, patience, find).await.unwrap_or(Standing::Open) })
+    fn decided(&self, order: OrderId, timeout: Duration) -> BoxFuture<'_, PurchaseStatus> {
+        let find = move |state: &State| state.order(order).and_then(status_of);
+        Box::pin(async move { wait_for_state(&self.context, timeout, find).await.unwrap_or(PurchaseStatus::Open) })
     }
 
-    fn take(
+    fn capture(
         &self,
         request: CallerRequest,
         order: OrderId,
@@ -63,18 +67,18 @@ impl Purchases for Served {
         Box::pin(self.serving.charge_reservation(request, order, quantity))
     }
 
-    fn let_go(&self, request: CallerRequest, order: OrderId) -> BoxFuture<'_, Result<Reply, RequestError>> {
+    fn release(&self, request: CallerRequest, order: OrderId) -> BoxFuture<'_, Result<Reply, RequestError>> {
         Box::pin(self.serving.release_reservation(request, order))
     }
 }
 
-/// What the subscriber's word and the system that holds the money came to. The first that was decided stands for ever,
-/// so that a request which comes again gets the same answer, whatever becomes of the order afterwards.
-fn standing(order: &Order) -> Option<Standing> {
+/// Returns the first decision in an order's timeline. Later events are ignored, so that a repeated request gets the
+/// same response.
+fn status_of(order: &Order) -> Option<PurchaseStatus> {
     order.timeline.iter().find_map(|entry| match entry.event {
-        OrderEvent::Paid | OrderEvent::Reserved => Some(Standing::Agreed),
-        OrderEvent::Declined(refusal) => Some(Standing::Refused(refusal)),
-        OrderEvent::ReversalAsked(..) => Some(Standing::Refused(Refusal::AlreadyReversed)),
+        OrderEvent::Paid | OrderEvent::Reserved => Some(PurchaseStatus::Agreed),
+        OrderEvent::Declined(refusal) => Some(PurchaseStatus::Refused(refusal)),
+        OrderEvent::ReversalAsked(..) => Some(PurchaseStatus::Refused(Refusal::AlreadyReversed)),
         _ => None,
     })
 }

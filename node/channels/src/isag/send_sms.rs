@@ -1,8 +1,8 @@
-//! Texts that an SP sends to subscribers through us (Parlay X SMS): `sendSms`, and `getSmsDeliveryStatus`, which says what
-//! became of them. They go the way of every text of ours.
+//! SMS from an SP to subscribers (Parlay X SMS): `sendSms` and `getSmsDeliveryStatus`. They use the same outbox as all
+//! other SMS.
 //!
-//! `sendSms` has no name of its own for a request; as with reservations the header's `transactionId` stands in, or its time
-//! stamp. The identifier that is answered is made of it, so nothing but the log has to remember whose it is.
+//! `sendSms` has no reference code, so its idempotency key is the header's `transactionId` or, without one, its time
+//! stamp. The returned request identifier is derived from that key, so no state outside the log is needed.
 
 use mpss_core::caller::{Caller, CallerRequest};
 use mpss_core::request_error::{RequestError, accepted};
@@ -23,18 +23,18 @@ use super::header::RequestHeader;
 
 /// An operation of Parlay X SMS.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Texts {
-    /// Send one.
-    Send { to: Vec<Msisdn>, words: String },
-    /// Query the delivery status of a message.
+pub(super) enum SmsOperation {
+    /// Sends an SMS.
+    Send { to: Vec<Msisdn>, text: String },
+    /// Queries the delivery status of an earlier request.
     Status { request: u128 },
 }
 
-impl Texts {
-    /// Reads what `body` asks.
+impl SmsOperation {
+    /// Parses the operation in `body`.
     ///
     /// # Errors
-    /// A fault that names the part to blame.
+    /// A fault that names the invalid part.
     pub(super) fn read(body: &Element) -> Result<Self, Fault> {
         if !matches!(Names::of_local(&body.namespace), Some((_, Interface::SendSms))) {
             return Err(Fault::Soap("soapenv:Client", "no message of SendSms is in this namespace".to_owned()));
@@ -62,7 +62,7 @@ impl Texts {
         for address in body.named("addresses") {
             let number = address.word().unwrap_or_default().parse();
             let number: Msisdn = number.map_err(|_| Code::Address.with(["addresses"]))?;
-            // Whoever is named twice is told once.
+            // A repeated address gets one SMS.
             if !to.contains(&number) {
                 to.push(number);
             }
@@ -73,22 +73,22 @@ impl Texts {
         if to.is_empty() {
             return Err(Code::Address.with(["addresses"]));
         }
-        let words = once(body, "message")?.and_then(Element::word).ok_or_else(|| Fault::input("message"))?;
-        // As messages count them: an emoji is two.
-        if words.encode_utf16().count() > SP_WORDS_CHARS_MAX {
+        let text = once(body, "message")?.and_then(Element::word).ok_or_else(|| Fault::input("message"))?;
+        // SMS length is counted in UTF-16 units, so an emoji counts as two.
+        if text.encode_utf16().count() > SP_WORDS_CHARS_MAX {
             return Err(Code::TooLong.with([&SP_WORDS_CHARS_MAX.to_string()]));
         }
-        // A handset shows a line break as one, however it was written.
-        let words = words.replace("\r\n", "\n").replace('\r', "\n");
-        if words.chars().any(|letter| letter.is_control() && letter != '\n') {
+        // Normalize line endings.
+        let text = text.replace("\r\n", "\n").replace('\r', "\n");
+        if text.chars().any(|character| character.is_control() && character != '\n') {
             return Err(Fault::input("message"));
         }
-        // `senderName` is not shown: the name in front of a text is the one the SP was admitted under.
-        Ok(Self::Send { to, words })
+        // `senderName` is ignored: each SMS is prefixed with the SP's registered name.
+        Ok(Self::Send { to, text })
     }
 }
 
-/// A part that may be there once.
+/// Returns an optional part that must not be repeated.
 pub(super) fn once<'a>(parent: &'a Element, name: &'static str) -> Result<Option<&'a Element>, Fault> {
     let mut found = parent.named(name);
     match (found.next(), found.next()) {
@@ -97,29 +97,26 @@ pub(super) fn once<'a>(parent: &'a Element, name: &'static str) -> Result<Option
     }
 }
 
-/// An SP with the header that came with what it asks.
-pub(super) struct Texting<'a> {
-    pub(super) door: &'a IsagParts,
+/// Context of one SMS request: the authenticated SP and its SOAP header.
+pub(super) struct SmsRequest<'a> {
+    pub(super) isag: &'a IsagParts,
     pub(super) sp: &'a IsagSp,
     pub(super) header: &'a RequestHeader,
     pub(super) caller: Caller,
 }
 
-impl Texting<'_> {
-    /// Does what is asked, and answers in the names it came in.
-    ///
-    /// # Errors
-    /// A fault.
-    pub(super) async fn perform(&self, texts: &Texts, names: Names) -> Result<String, Fault> {
-        match texts {
-            Texts::Send { to, words } => {
-                let request = self.send(to, words).await?;
-                Ok(answered("sendSms", names, |inside| inside.leaf("ns1:result", &format!("{request:032x}"))))
+impl SmsRequest<'_> {
+    /// Performs the operation and returns the response in the namespaces of `names`.
+    pub(super) async fn perform(&self, operation: &SmsOperation, names: Names) -> Result<String, Fault> {
+        match operation {
+            SmsOperation::Send { to, text } => {
+                let request = self.send(to, text).await?;
+                Ok(success_response("sendSms", names, |inside| inside.leaf("ns1:result", &format!("{request:032x}"))))
             }
-            Texts::Status { request } => {
-                let standings = self.standings(*request).await?;
-                Ok(answered("getSmsDeliveryStatus", names, |inside| {
-                    for (to, status) in standings {
+            SmsOperation::Status { request } => {
+                let statuses = self.statuses(*request).await?;
+                Ok(success_response("getSmsDeliveryStatus", names, |inside| {
+                    for (to, status) in statuses {
                         inside.element("ns1:result", &[], |result| {
                             result.leaf("address", &format!("tel:{to}"));
                             result.leaf("deliveryStatus", status);
@@ -130,77 +127,78 @@ impl Texting<'_> {
         }
     }
 
-    /// Has a text sent, once for each name of the request; gives that.
-    async fn send(&self, to: &[Msisdn], words: &str) -> Result<u128, Fault> {
-        let (context, sp) = (&self.door.context, self.sp.sp);
+    /// Queues an SMS, once per idempotency key, and returns that key.
+    async fn send(&self, to: &[Msisdn], text: &str) -> Result<u128, Fault> {
+        let (context, sp) = (&self.isag.context, self.sp.sp);
         let numbers: Vec<String> = to.iter().map(Msisdn::to_string).collect();
-        let content = digest(&[words.as_bytes(), numbers.join(",").as_bytes()]);
+        let content = digest(&[text.as_bytes(), numbers.join(",").as_bytes()]);
         let key = self.key(content)?;
         let now = context.seams.clock.monotonic();
-        let whose = u64::try_from(digest(&[self.sp.number.as_bytes()]) >> 64).expect("64 bits are left");
-        self.door.text_rates.admit(whose, now).map_err(|_| Code::NoResources.with([]))?;
+        let rate_key = u64::try_from(digest(&[self.sp.number.as_bytes()]) >> 64).expect("64 bits are left");
+        self.isag.sms_rates.admit(rate_key, now).map_err(|_| Code::NoResources.with([]))?;
         let content = u64::try_from(content >> 64).expect("64 bits are left");
-        let verb = Verb::SendText(Box::new(SendText { sp, to: to.to_vec(), words: words.to_owned() }));
+        let command = Verb::SendText(Box::new(SendText { sp, to: to.to_vec(), words: text.to_owned() }));
         let request = CallerRequest::new(self.caller.clone(), Request { key, content });
-        match context.propose(&request, verb).await.and_then(accepted) {
+        match context.propose(&request, command).await.and_then(accepted) {
             Ok(reply) if matches!(reply.outcome, Outcome::TextsTaken(_)) => Ok(key),
             Ok(_) => Err(unknown()),
-            Err(RequestError::Refused { refusal, .. }) => Err(refused(refusal)),
+            Err(RequestError::Refused { refusal, .. }) => Err(fault_of(refusal)),
             Err(error) => Err(error.into()),
         }
     }
 
-    /// Delivery status of the texts of one request of this SP.
-    async fn standings(&self, request: u128) -> Result<Vec<(Msisdn, &'static str)>, Fault> {
+    /// Returns the delivery status of each SMS of one of this SP's requests.
+    async fn statuses(&self, request: u128) -> Result<Vec<(Msisdn, &'static str)>, Fault> {
         let sp = self.sp.sp;
-        let look = move |state: &State| {
-            let taken = state.texts_of_request(request).filter(|taken| taken.sp == sp)?;
-            Some(taken.texts().map(|(id, to)| (to, state.text_standing(id))).collect::<Vec<_>>())
+        let read = move |state: &State| {
+            let accepted_sms = state.texts_of_request(request).filter(|accepted_sms| accepted_sms.sp == sp)?;
+            Some(accepted_sms.texts().map(|(id, to)| (to, state.text_standing(id))).collect::<Vec<_>>())
         };
         let found = self
-            .door
+            .isag
             .context
             .replica
-            .read_linearizable_about(cold::Name::Request(request), look)
+            .read_linearizable_about(cold::Name::Request(request), read)
             .await
             .map_err(RequestError::from)?;
-        // Another SP's is as unknown as one that never was.
+        // Another SP's request looks like one that does not exist.
         let found = found.ok_or_else(|| Fault::input("requestIdentifier"))?;
-        let tells = self.door.context.settings.tells_of_texts();
-        Ok(found.into_iter().map(|(to, standing)| (to, status_of(standing, tells).name())).collect())
+        let has_receipts = self.isag.context.settings.tells_of_texts();
+        Ok(found.into_iter().map(|(to, status)| (to, status_of(status, has_receipts).name())).collect())
     }
 
-    /// The id of a request to send this.
+    /// Returns the idempotency key of a request with this content digest.
     fn key(&self, content: u128) -> Result<u128, Fault> {
         let sp = self.sp.number.as_bytes();
         match (&self.header.transaction, &self.header.time_stamp) {
             (Some(transaction), _) => Ok(digest(&[b"mpss-isag-text", sp, b"transaction", transaction.as_bytes()])),
-            // It counts seconds: two texts of one second are told apart by what they say.
+            // The time stamp has a resolution of one second, so the content distinguishes SMS within a second.
             (None, Some(at)) => {
                 Ok(digest(&[b"mpss-isag-text", sp, b"time stamp", at.as_bytes(), &content.to_be_bytes()]))
             }
-            // Without a name a repetition would be a second text.
+            // Without a key, a retry would send a second SMS.
             (None, None) => Err(Fault::input("transactionId")),
         }
     }
 }
 
-/// The standard's word; `tells` when the centre tells what becomes of texts.
-const fn status_of(standing: TextStanding, tells: bool) -> DeliveryStatus {
-    match standing {
+/// Returns the Parlay X delivery status. `has_receipts` is `true` if the SMSC sends delivery receipts.
+const fn status_of(status: TextStanding, has_receipts: bool) -> DeliveryStatus {
+    match status {
         TextStanding::Waiting | TextStanding::Is(SmsStatus::Sending) => DeliveryStatus::MessageWaiting,
         TextStanding::Is(SmsStatus::Sent) => DeliveryStatus::DeliveredToNetwork,
         TextStanding::Is(SmsStatus::Delivered) => DeliveryStatus::DeliveredToTerminal,
         TextStanding::Is(SmsStatus::Failed | SmsStatus::Superseded) => DeliveryStatus::DeliveryImpossible,
         TextStanding::Is(SmsStatus::Unknown) => DeliveryStatus::DeliveryUncertain,
-        // A centre that tells nothing has taken it; of one that does it is too long ago to say.
-        TextStanding::Gone if tells => DeliveryStatus::DeliveryUncertain,
+        // The record was pruned. Without receipts, acceptance by the SMSC is the final status; with them, the final
+        // status is lost.
+        TextStanding::Gone if has_receipts => DeliveryStatus::DeliveryUncertain,
         TextStanding::Gone => DeliveryStatus::DeliveredToNetwork,
     }
 }
 
-/// A refusal, told of the parts that these messages have.
-fn refused(refusal: Refusal) -> Fault {
+/// Maps a refusal to a fault that names the parts of SMS operations.
+fn fault_of(refusal: Refusal) -> Fault {
     match refusal {
         Refusal::DuplicateRequest | Refusal::RequestTooOld => Fault::input("transactionId"),
         Refusal::UnknownNumber | Refusal::ForeignOperator | Refusal::NotHome => Code::Address.with(["addresses"]),
@@ -208,14 +206,14 @@ fn refused(refusal: Refusal) -> Fault {
     }
 }
 
-fn answered(operation: &str, names: Names, inside: impl FnOnce(&mut mpss_gateways::soap::Written)) -> String {
+fn success_response(operation: &str, names: Names, inside: impl FnOnce(&mut mpss_gateways::soap::Written)) -> String {
     in_envelope(None, |body| {
         let element = format!("ns1:{operation}Response");
         body.element(&element, &[("xmlns:ns1", &names.local(Interface::SendSms))], inside);
     })
 }
 
-/// SHA-256 of parts, each with its length in front; its first 16 bytes.
+/// Returns the first 16 bytes of the SHA-256 of length-prefixed `parts`.
 pub(super) fn digest(parts: &[&[u8]]) -> u128 {
     let mut digest = Sha256::new();
     for part in parts {

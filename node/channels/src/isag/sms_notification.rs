@@ -1,13 +1,13 @@
-//! SMS notifications from the ISAG (Parlay X SMS Notification): delivery receipts, and inbound SMS. It may be told at
-//! any node: what follows is in the log before it is answered.
+//! SMS notifications from the ISAG (Parlay X SMS Notification): delivery receipts and inbound SMS. Any node accepts
+//! them, and responds only after their effects are in the log.
 //!
 //! ```text
-//!  notifySmsDeliveryReceipt ─▶ correlator: one of our names? ─▶ RecordTexts
-//!  notifySmsReception ──────▶ sms, under the ISAG's own number for it ─▶ RecordInboundSms …
+//!  notifySmsDeliveryReceipt ─▶ correlator issued by this province? ─▶ RecordTexts
+//!  notifySmsReception ──────▶ keyed by the ISAG's transaction id ─▶ RecordInboundSms …
 //! ```
 //!
-//! The ISAG proves itself as the header allows: MD5 over our number there, the secret and its `transactionId`. That says
-//! nothing of the message behind it; who can reach this door is the network's to see to.
+//! The ISAG authenticates with MD5 over the platform's SP number, the secret and the `transactionId`. That digest does
+//! not cover the body, so network access to this endpoint must be restricted.
 
 use std::time::Duration;
 
@@ -29,29 +29,28 @@ use super::fault::{Code, Fault};
 use super::header::RequestHeader;
 use super::send_sms::{digest, once};
 
-/// Letters of what a subscriber sends, at most; longer ones are no command.
-const WORDS_CHARS_MAX: usize = 1_000;
+/// Maximum length of an inbound SMS, in characters. No command is longer.
+const INBOUND_CHARS_MAX: usize = 1_000;
 
-/// How often a receipt is written down at most, until it is seen to have been: the answer that names the text may be
-/// written down at the same time.
-const WRITTEN_MAX: u32 = 4;
+/// Maximum attempts to record a receipt. An attempt can race with recording the ISAG's response to the submission.
+const RECORD_ATTEMPTS_MAX: u32 = 4;
 
-/// How long the answer is waited for that gives the text its other name, and how often it is looked for: most receipts
-/// come right behind it. Afterwards it is taken for lost.
-const ANSWER_WAIT: Duration = Duration::from_millis(500);
-const ANSWER_LOOK: Duration = Duration::from_millis(25);
+/// Timeout and poll interval for the ISAG's response to a submission, which most receipts follow closely. After the
+/// timeout the response counts as lost.
+const RESPONSE_TIMEOUT: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(25);
 
-/// A notification.
+/// A notification from the ISAG.
 #[derive(Clone, PartialEq, Eq)]
-pub(super) enum Told {
+pub(super) enum Notification {
     /// A delivery receipt.
     Receipt { correlator: String, to: Msisdn, status: DeliveryStatus },
     /// An inbound SMS.
-    Words { from: Msisdn, words: String },
+    Inbound { from: Msisdn, content: String },
 }
 
-impl std::fmt::Debug for Told {
-    /// Without the words: they may hold a password.
+impl std::fmt::Debug for Notification {
+    /// Omits the content, which may contain a password.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Receipt { correlator, status, .. } => f
@@ -59,16 +58,16 @@ impl std::fmt::Debug for Told {
                 .field("correlator", correlator)
                 .field("status", status)
                 .finish_non_exhaustive(),
-            Self::Words { from, .. } => f.debug_struct("Words").field("from", from).finish_non_exhaustive(),
+            Self::Inbound { from, .. } => f.debug_struct("Inbound").field("from", from).finish_non_exhaustive(),
         }
     }
 }
 
-impl Told {
-    /// Reads what `body` tells.
+impl Notification {
+    /// Parses the notification in `body`.
     ///
     /// # Errors
-    /// A fault that names the part to blame.
+    /// A fault that names the invalid part.
     pub(super) fn read(body: &Element) -> Result<Self, Fault> {
         if !matches!(Names::of_local(&body.namespace), Some((_, Interface::SmsNotification))) {
             return Err(Fault::Soap("soapenv:Client", "no message of SmsNotification is in this namespace".to_owned()));
@@ -77,9 +76,9 @@ impl Told {
             "notifySmsDeliveryReceipt" => {
                 let correlator = once(body, "correlator")?.and_then(Element::word);
                 let correlator = correlator.ok_or_else(|| Fault::input("correlator"))?.to_owned();
-                let about = once(body, "deliveryStatus")?.ok_or_else(|| Fault::input("deliveryStatus"))?;
-                let to = number(about, "address")?;
-                let word = once(about, "deliveryStatus")?.and_then(Element::word).unwrap_or_default();
+                let information = once(body, "deliveryStatus")?.ok_or_else(|| Fault::input("deliveryStatus"))?;
+                let to = number(information, "address")?;
+                let word = once(information, "deliveryStatus")?.and_then(Element::word).unwrap_or_default();
                 let status = DeliveryStatus::named(word).ok_or_else(|| {
                     let all = DeliveryStatus::ALL.map(DeliveryStatus::name).join(", ");
                     Code::InputChoice.with(["deliveryStatus", &all])
@@ -89,21 +88,21 @@ impl Told {
             "notifySmsReception" => {
                 let message = once(body, "message")?.ok_or_else(|| Fault::input("message"))?;
                 let from = number(message, "senderAddress")?;
-                let words = once(message, "message")?.map(|words| words.text.as_str()).unwrap_or_default();
-                if words.chars().count() > WORDS_CHARS_MAX {
-                    return Err(Code::TooLong.with([&WORDS_CHARS_MAX.to_string()]));
+                let content = once(message, "message")?.map(|content| content.text.as_str()).unwrap_or_default();
+                if content.chars().count() > INBOUND_CHARS_MAX {
+                    return Err(Code::TooLong.with([&INBOUND_CHARS_MAX.to_string()]));
                 }
-                Ok(Self::Words { from, words: words.to_owned() })
+                Ok(Self::Inbound { from, content: content.to_owned() })
             }
             name => Err(Fault::Soap("soapenv:Client", format!("SmsNotification has no operation {name}"))),
         }
     }
 
-    /// The operation whose response acknowledges it.
+    /// Returns the operation's name in the WSDL.
     pub(super) const fn operation(&self) -> &'static str {
         match self {
             Self::Receipt { .. } => "notifySmsDeliveryReceipt",
-            Self::Words { .. } => "notifySmsReception",
+            Self::Inbound { .. } => "notifySmsReception",
         }
     }
 }
@@ -115,43 +114,56 @@ fn number(of: &Element, name: &'static str) -> Result<Msisdn, Fault> {
 }
 
 impl IsagParts {
-    /// Is this the ISAG? What it tells is told to us by our number there.
+    /// Authenticates the ISAG, which must address the platform's own SP number.
     ///
     /// # Errors
-    /// A fault that does not say which of the two is wrong.
-    pub(super) fn is_the_isag(&self, header: &RequestHeader) -> Result<Caller, Fault> {
+    /// A fault that does not reveal whether the number or the digest is wrong.
+    pub(super) fn authenticate_isag(&self, header: &RequestHeader) -> Result<Caller, Fault> {
         let settings = &self.context.settings;
         if !settings.isag.checks_headers() {
             return Ok(Caller::new(Who::Isag, Proof::Nothing));
         }
-        let nobody = || Code::Policy.with(["isag_not_authenticated"]);
-        let (Some(told), Some(password)) = (&header.told, &header.told_password) else { return Err(nobody()) };
-        // Without a number of its own two messages could not be told apart.
+        let unauthenticated = || Code::Policy.with(["isag_not_authenticated"]);
+        let (Some(notified_sp), Some(password)) = (&header.notified_sp, &header.notification_password) else {
+            return Err(unauthenticated());
+        };
+        // Without a transaction id, two messages cannot be distinguished.
         let transaction = header.transaction.as_deref().ok_or_else(|| Fault::input("transactionId"))?;
         let given = hex::decode(password).unwrap_or_default();
-        let texts = &settings.isag_texts;
-        let expected =
-            Md5::new().chain_update(told).chain_update(&*texts.secret()).chain_update(transaction).finalize();
-        let proves = bool::from(given.as_slice().ct_eq(&expected[..]));
-        if proves && *told == texts.sp_number { Ok(Caller::new(Who::Isag, Proof::Digest)) } else { Err(nobody()) }
+        let sms_settings = &settings.isag_texts;
+        let expected = Md5::new()
+            .chain_update(notified_sp)
+            .chain_update(&*sms_settings.secret())
+            .chain_update(transaction)
+            .finalize();
+        let is_match = bool::from(given.as_slice().ct_eq(&expected[..]));
+        if is_match && *notified_sp == sms_settings.sp_number {
+            Ok(Caller::new(Who::Isag, Proof::Digest))
+        } else {
+            Err(unauthenticated())
+        }
     }
 
-    /// Writes down what was told, with everything that follows.
-    ///
-    /// # Errors
-    /// A fault; it is to be told again, and is the same then.
-    pub(super) async fn take_notice(&self, caller: Caller, header: &RequestHeader, told: &Told) -> Result<(), Fault> {
-        match told {
-            Told::Receipt { correlator, to, status } => self.take_receipt(caller, correlator, *to, *status).await,
-            Told::Words { from, words } => {
+    /// Records a notification and its effects. Idempotent, so the ISAG may repeat it after a fault.
+    pub(super) async fn handle_notification(
+        &self,
+        caller: Caller,
+        header: &RequestHeader,
+        notification: &Notification,
+    ) -> Result<(), Fault> {
+        match notification {
+            Notification::Receipt { correlator, to, status } => {
+                self.record_receipt(caller, correlator, *to, *status).await
+            }
+            Notification::Inbound { from, content } => {
                 let id = header.transaction.as_deref().map(|transaction| {
                     let key = digest(&[b"mpss-isag-words", transaction.as_bytes()]);
-                    // What was said stays out of the log, as everywhere.
-                    let said = self.context.judge.words_digest(*from, words);
-                    let content = digest(&[&from.number().to_be_bytes(), &said.0.to_be_bytes()]);
+                    // Only a digest of the content enters the log.
+                    let content_digest = self.context.judge.words_digest(*from, content);
+                    let content = digest(&[&from.number().to_be_bytes(), &content_digest.0.to_be_bytes()]);
                     Request { key, content: u64::try_from(content >> 64).expect("64 bits are left") }
                 });
-                match self.words.hear(CallerRequest { caller, id }, *from, words).await {
+                match self.inbound_sms.hear(CallerRequest { caller, id }, *from, content).await {
                     Ok(_) => Ok(()),
                     Err(RequestError::Refused {
                         refusal: Refusal::DuplicateRequest | Refusal::RequestTooOld, ..
@@ -162,20 +174,20 @@ impl IsagParts {
         }
     }
 
-    /// Waits a moment while a text is with the ISAG and its answer is not written down.
-    async fn answered(&self, id: EffectId) {
+    /// Waits briefly until the ISAG's response to the submission of an SMS is recorded.
+    async fn wait_for_submit_response(&self, id: EffectId) {
         let clock = &self.context.seams.clock;
-        let until = clock.monotonic() + ANSWER_WAIT;
-        let is_asked = |state: &State| {
+        let until = clock.monotonic() + RESPONSE_TIMEOUT;
+        let is_submitted = |state: &State| {
             let part = state.text(id).and_then(|text| text.parts.first());
             part.is_some_and(|part| matches!(part.status, PartStatus::Asked(_)))
         };
-        while self.context.replica.read(is_asked) && clock.monotonic() < until {
-            clock.sleep(ANSWER_LOOK).await;
+        while self.context.replica.read(is_submitted) && clock.monotonic() < until {
+            clock.sleep(POLL_INTERVAL).await;
         }
     }
 
-    async fn take_receipt(
+    async fn record_receipt(
         &self,
         caller: Caller,
         correlator: &str,
@@ -183,28 +195,28 @@ impl IsagParts {
         status: DeliveryStatus,
     ) -> Result<(), Fault> {
         let request = CallerRequest::without_id(caller);
-        let strange = || Fault::input("correlator");
-        let (province, decided, id) = named(correlator).ok_or_else(strange)?;
+        let unknown_correlator = || Fault::input("correlator");
+        let (province, decided, id) = named(correlator).ok_or_else(unknown_correlator)?;
         if province != self.context.province {
-            return Err(strange());
+            return Err(unknown_correlator());
         }
-        self.answered(id).await;
+        self.wait_for_submit_response(id).await;
         let replica = &self.context.replica;
         let fate = status.fate();
-        for _ in 0..WRITTEN_MAX {
-            let look = move |state: &State| {
+        for _ in 0..RECORD_ATTEMPTS_MAX {
+            let read = move |state: &State| {
                 let text = state.text(id).filter(|text| text.at == decided)?;
                 let part = text.parts.first()?;
                 let reference = reference_of(id, 0, text.tries);
                 Some((text.to, part.status, part.message.clone(), reference))
             };
-            let found = replica.read_linearizable(look).await.map_err(RequestError::from)?;
-            // It was never one of ours, or so long ago that nobody asks any more.
-            let (known, stands, message, reference) = found.ok_or_else(strange)?;
+            let found = replica.read_linearizable(read).await.map_err(RequestError::from)?;
+            // The SMS is unknown or has been pruned.
+            let (known, part_status, message, reference) = found.ok_or_else(unknown_correlator)?;
             if known != to {
                 return Err(Code::Address.with(["address"]));
             }
-            let is_new = match stands {
+            let is_new = match part_status {
                 PartStatus::Asked(_) => true,
                 PartStatus::Taken(_) => fate != ReceiptFate::There,
                 PartStatus::Unknown => fate != ReceiptFate::Unknown,
@@ -215,8 +227,8 @@ impl IsagParts {
             }
             let message = message.unwrap_or_else(|| correlator.to_owned());
             let receipt = Receipt { to, message, reference: Some(reference), fate: fate.clone() };
-            let verb = Verb::RecordTexts(command::RecordTexts { news: Vec::new(), receipts: vec![receipt] });
-            accepted(self.context.propose(&request, verb).await?)?;
+            let record = Verb::RecordTexts(command::RecordTexts { news: Vec::new(), receipts: vec![receipt] });
+            accepted(self.context.propose(&request, record).await?)?;
             metrics::counter!("mpss_sms_receipts_total").increment(1);
         }
         Err(Code::NoResources.with([]))

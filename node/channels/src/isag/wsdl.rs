@@ -1,6 +1,5 @@
-//! WSDL of the Parlay X interfaces. The description that is served: for each interface, in the shape ETSI gives it, a
-//! WSDL of the service which imports one of the interface, which imports the shared faults and the shared types. All of
-//! it is made from the tables below and from [`Names`], so it says what the reader and the writer beside it do.
+//! WSDL of the Parlay X interfaces, in ETSI's structure: the service WSDL imports the interface WSDL, which imports the
+//! shared faults and types. It is generated from the tables below and from [`Names`], which the parser uses too.
 
 use mpss_gateways::parlay_x::names::{CTCC_COMMON, Family, Interface, Names};
 use mpss_gateways::parlay_x::{DeliveryStatus, NOTIFY_HEADER, REQUEST_HEADER};
@@ -11,28 +10,28 @@ pub(super) const SOAP: &str = "http://schemas.xmlsoap.org/wsdl/soap/";
 pub(super) const HTTP: &str = "http://schemas.xmlsoap.org/soap/http";
 pub(super) const XSD: &str = "http://www.w3.org/2001/XMLSchema";
 
-/// The exceptions that every operation may end with.
+/// The exceptions that every operation may raise.
 const EXCEPTIONS: [&str; 2] = ["ServiceException", "PolicyException"];
 
-/// A part of the description.
+/// One document of an interface's description.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Part {
     /// The service and its address.
     Service,
     /// Its operations and messages.
     Interface,
-    /// The faults that all share.
+    /// The shared faults.
     Faults,
-    /// The types that all share, and the headers with those of China Telecom.
+    /// The shared types; in China Telecom's namespaces also the headers.
     Types,
 }
 
-/// An operation as it is described.
-struct Shape {
+/// Signature of an operation.
+struct Signature {
     name: &'static str,
     parts: &'static [Field],
     /// Parts of the response.
-    answers: &'static [Field],
+    response_parts: &'static [Field],
 }
 
 const USER: Field = ("endUserIdentifier", "xsd:anyURI", "1", "1");
@@ -42,18 +41,18 @@ const RESERVATION: Field = ("reservationIdentifier", "xsd:string", "1", "1");
 const CORRELATOR: Field = ("correlator", "xsd:string", "1", "1");
 const TEXT: &[Field] = &[("result", "xsd:string", "1", "1")];
 
-const AMOUNT_CHARGING: &[Shape] = &[
-    Shape { name: "chargeAmount", parts: &[USER, CHARGE, REFERENCE], answers: &[] },
-    Shape { name: "refundAmount", parts: &[USER, CHARGE, REFERENCE], answers: &[] },
+const AMOUNT_CHARGING: &[Signature] = &[
+    Signature { name: "chargeAmount", parts: &[USER, CHARGE, REFERENCE], response_parts: &[] },
+    Signature { name: "refundAmount", parts: &[USER, CHARGE, REFERENCE], response_parts: &[] },
 ];
-const RESERVE_AMOUNT_CHARGING: &[Shape] = &[
-    Shape { name: "reserveAmount", parts: &[USER, CHARGE], answers: TEXT },
-    Shape { name: "reserveAdditionalAmount", parts: &[RESERVATION, CHARGE], answers: &[] },
-    Shape { name: "chargeReservation", parts: &[RESERVATION, CHARGE, REFERENCE], answers: &[] },
-    Shape { name: "releaseReservation", parts: &[RESERVATION], answers: &[] },
+const RESERVE_AMOUNT_CHARGING: &[Signature] = &[
+    Signature { name: "reserveAmount", parts: &[USER, CHARGE], response_parts: TEXT },
+    Signature { name: "reserveAdditionalAmount", parts: &[RESERVATION, CHARGE], response_parts: &[] },
+    Signature { name: "chargeReservation", parts: &[RESERVATION, CHARGE, REFERENCE], response_parts: &[] },
+    Signature { name: "releaseReservation", parts: &[RESERVATION], response_parts: &[] },
 ];
-const SEND_SMS: &[Shape] = &[
-    Shape {
+const SEND_SMS: &[Signature] = &[
+    Signature {
         name: "sendSms",
         parts: &[
             ("addresses", "xsd:anyURI", "1", "unbounded"),
@@ -62,35 +61,39 @@ const SEND_SMS: &[Shape] = &[
             ("message", "xsd:string", "1", "1"),
             ("receiptRequest", "common:SimpleReference", "0", "1"),
         ],
-        answers: TEXT,
+        response_parts: TEXT,
     },
-    Shape {
+    Signature {
         name: "getSmsDeliveryStatus",
         parts: &[("requestIdentifier", "xsd:string", "1", "1")],
-        answers: &[("result", "texts:DeliveryInformation", "0", "unbounded")],
+        response_parts: &[("result", "texts:DeliveryInformation", "0", "unbounded")],
     },
 ];
 
-const RECEIPT: Shape = Shape {
+const RECEIPT: Signature = Signature {
     name: "notifySmsDeliveryReceipt",
     parts: &[CORRELATOR, ("deliveryStatus", "texts:DeliveryInformation", "1", "1")],
-    answers: &[],
+    response_parts: &[],
 };
-const SMS_NOTIFICATION: &[Shape] = &[
-    Shape { name: "notifySmsReception", parts: &[CORRELATOR, ("message", "texts:SmsMessage", "1", "1")], answers: &[] },
+const SMS_NOTIFICATION: &[Signature] = &[
+    Signature {
+        name: "notifySmsReception",
+        parts: &[CORRELATOR, ("message", "texts:SmsMessage", "1", "1")],
+        response_parts: &[],
+    },
     RECEIPT,
 ];
-/// China Telecom has another word for what words belong to.
-const SMS_NOTIFICATION_CTCC: &[Shape] = &[
-    Shape {
+/// China Telecom calls the correlator of an inbound SMS `registrationIdentifier`.
+const SMS_NOTIFICATION_CTCC: &[Signature] = &[
+    Signature {
         name: "notifySmsReception",
         parts: &[("registrationIdentifier", "xsd:string", "1", "1"), ("message", "texts:SmsMessage", "1", "1")],
-        answers: &[],
+        response_parts: &[],
     },
     RECEIPT,
 ];
 
-const fn shapes(interface: Interface, family: Family) -> &'static [Shape] {
+const fn signatures(interface: Interface, family: Family) -> &'static [Signature] {
     match interface {
         Interface::AmountCharging => AMOUNT_CHARGING,
         Interface::ReserveAmountCharging => RESERVE_AMOUNT_CHARGING,
@@ -101,9 +104,9 @@ const fn shapes(interface: Interface, family: Family) -> &'static [Shape] {
 }
 
 impl Part {
-    /// What the query of an address asks for: `?wsdl`, `?wsdl=interface`, `?wsdl=faults` or `?xsd=common`, each with
-    /// `&names=ctcc` for China Telecom's names.
-    pub(crate) fn asked(query: &str) -> Option<(Self, Family)> {
+    /// Parses the query of a WSDL URL: `?wsdl`, `?wsdl=interface`, `?wsdl=faults` or `?xsd=common`, each with an
+    /// optional `&names=ctcc` for China Telecom's namespaces.
+    pub(crate) fn requested(query: &str) -> Option<(Self, Family)> {
         let (mut part, mut family) = (None, Family::ParlayX);
         for (name, value) in form_urlencoded::parse(query.as_bytes()) {
             match (name.to_ascii_lowercase().as_str(), &*value) {
@@ -118,7 +121,7 @@ impl Part {
         part.map(|part| (part, family))
     }
 
-    /// The part's address below that of its service.
+    /// Returns the query string that selects this document.
     fn query(self, family: Family) -> String {
         let part = match self {
             Self::Service => "wsdl",
@@ -130,8 +133,8 @@ impl Part {
     }
 }
 
-/// The document that is `part` of an interface's description, for whoever reaches the service at `address`.
-pub(crate) fn described(part: Part, interface: Interface, family: Family, address: &str) -> String {
+/// Returns the document `part` of an interface that is served at `address`.
+pub(crate) fn wsdl_document(part: Part, interface: Interface, family: Family, address: &str) -> String {
     let page = Page { interface, names: Names::served_of(interface, family), address };
     match part {
         Part::Service => page.service(),
@@ -174,16 +177,17 @@ impl Page<'_> {
         let name = self.interface.name();
         let (target, interface) =
             (self.names.wsdl(self.interface, "service"), self.names.wsdl(self.interface, "interface"));
-        let spaces = [("xmlns:interface", interface.as_str()), ("xmlns:service", &target), ("xmlns:soap", SOAP)];
-        self.definitions(&format!("{name}_service"), &target, &spaces, |wsdl| {
+        let namespaces = [("xmlns:interface", interface.as_str()), ("xmlns:service", &target), ("xmlns:soap", SOAP)];
+        self.definitions(&format!("{name}_service"), &target, &namespaces, |wsdl| {
             self.import(wsdl, &interface, Part::Interface);
             let binding = format!("{name}Binding");
             let port_type = format!("interface:{name}");
             wsdl.element("wsdl:binding", &[("name", &binding), ("type", &port_type)], |bound| {
                 bound.empty("soap:binding", &[("style", "document"), ("transport", HTTP)]);
                 let header = header_of(self.interface);
-                for shape in shapes(self.interface, self.names.family) {
-                    bound.element("wsdl:operation", &[("name", shape.name)], |bound| bound_operation(bound, header));
+                for signature in signatures(self.interface, self.names.family) {
+                    bound
+                        .element("wsdl:operation", &[("name", signature.name)], |bound| bound_operation(bound, header));
                 }
             });
             wsdl.element("wsdl:service", &[("name", &format!("{name}Service"))], |service| {
@@ -197,48 +201,50 @@ impl Page<'_> {
         let name = self.interface.name();
         let (target, local) = (self.names.wsdl(self.interface, "interface"), self.names.local(self.interface));
         let (shared, faults, texts) = (self.names.shared(), self.names.faults(), self.names.texts());
-        let mut spaces = vec![
+        let mut namespaces = vec![
             ("xmlns:interface", target.as_str()),
             ("xmlns:local", &local),
             ("xmlns:common", &shared),
             ("xmlns:faults", &faults),
             ("xmlns:head", CTCC_COMMON),
         ];
-        let of_texts = self.interface.is_of_texts();
-        if of_texts {
-            spaces.push(("xmlns:texts", &texts));
+        let is_sms = self.interface.is_of_texts();
+        if is_sms {
+            namespaces.push(("xmlns:texts", &texts));
         }
-        self.definitions(&format!("{name}_interface"), &target, &spaces, |wsdl| {
+        self.definitions(&format!("{name}_interface"), &target, &namespaces, |wsdl| {
             self.import(wsdl, &faults, Part::Faults);
             wsdl.element("wsdl:types", &[], |types| {
-                if of_texts {
-                    types.element("xsd:schema", &[("targetNamespace", texts.as_str())], text_types);
+                if is_sms {
+                    types.element("xsd:schema", &[("targetNamespace", texts.as_str())], sms_types);
                 }
                 let schema = [("targetNamespace", local.as_str()), ("elementFormDefault", "qualified")];
                 types.element("xsd:schema", &schema, |schema| {
-                    if of_texts {
+                    if is_sms {
                         schema.empty("xsd:import", &[("namespace", &texts)]);
                     }
                     self.import_types(schema, self.names.family);
                     if self.names.family != Family::Ctcc {
                         self.import_types(schema, Family::Ctcc);
                     }
-                    for shape in shapes(self.interface, self.names.family) {
-                        elements(schema, shape);
+                    for signature in signatures(self.interface, self.names.family) {
+                        elements(schema, signature);
                     }
                 });
             });
             let header = header_of(self.interface);
             message(wsdl, header, &format!("head:{header}"));
-            for shape in shapes(self.interface, self.names.family) {
-                for what in ["", "Response"] {
-                    let element = format!("{}{what}", shape.name);
-                    message(wsdl, &message_name(shape.name, what), &format!("local:{element}"));
+            for signature in signatures(self.interface, self.names.family) {
+                for suffix in ["", "Response"] {
+                    let element = format!("{}{suffix}", signature.name);
+                    message(wsdl, &message_name(signature.name, suffix), &format!("local:{element}"));
                 }
             }
             wsdl.element("wsdl:portType", &[("name", name)], |port| {
-                for shape in shapes(self.interface, self.names.family) {
-                    port.element("wsdl:operation", &[("name", shape.name)], |operation| ported(operation, shape.name));
+                for signature in signatures(self.interface, self.names.family) {
+                    port.element("wsdl:operation", &[("name", signature.name)], |operation| {
+                        port_operation(operation, signature.name)
+                    });
                 }
             });
         })
@@ -307,7 +313,7 @@ impl Page<'_> {
     }
 }
 
-/// China Telecom's headers.
+/// Writes the types of China Telecom's headers.
 fn headers(schema: &mut Written) {
     for (name, fields) in [(REQUEST_HEADER, REQUEST_FIELDS), (NOTIFY_HEADER, NOTIFY_FIELDS)] {
         schema.empty("xsd:element", &[("name", name), ("type", &format!("common:{name}"))]);
@@ -315,7 +321,7 @@ fn headers(schema: &mut Written) {
     }
 }
 
-/// A field: its name, its type, how often it must and may be there.
+/// A field: name, type, `minOccurs` and `maxOccurs`.
 type Field = (&'static str, &'static str, &'static str, &'static str);
 
 const REQUEST_FIELDS: &[Field] = &[
@@ -343,20 +349,20 @@ const NOTIFY_FIELDS: &[Field] = &[
 fn record(schema: &mut Written, name: &str, fields: &[Field]) {
     schema.element("xsd:complexType", &[("name", name)], |kind| {
         kind.element("xsd:sequence", &[], |sequence| {
-            for (name, kind, least, most) in fields {
-                let field = [("name", *name), ("type", *kind), ("minOccurs", *least), ("maxOccurs", *most)];
+            for (name, kind, min_occurs, max_occurs) in fields {
+                let field = [("name", *name), ("type", *kind), ("minOccurs", *min_occurs), ("maxOccurs", *max_occurs)];
                 sequence.empty("xsd:element", &field);
             }
         });
     });
 }
 
-/// Types for delivery status.
-fn text_types(schema: &mut Written) {
+/// Writes the SMS types.
+fn sms_types(schema: &mut Written) {
     schema.element("xsd:simpleType", &[("name", "DeliveryStatus")], |kind| {
-        kind.element("xsd:restriction", &[("base", "xsd:string")], |words| {
+        kind.element("xsd:restriction", &[("base", "xsd:string")], |restriction| {
             for status in DeliveryStatus::ALL {
-                words.empty("xsd:enumeration", &[("value", status.name())]);
+                restriction.empty("xsd:enumeration", &[("value", status.name())]);
             }
         });
     });
@@ -377,19 +383,21 @@ fn text_types(schema: &mut Written) {
     );
 }
 
-/// The elements of an operation's two messages.
-fn elements(schema: &mut Written, shape: &Shape) {
+/// Writes the request and response elements of an operation.
+fn elements(schema: &mut Written, signature: &Signature) {
     let parts = |sequence: &mut Written, parts: &[Field]| {
-        for (name, kind, least, most) in parts {
+        for (name, kind, min_occurs, max_occurs) in parts {
             let mut field = vec![("name", *name), ("type", *kind)];
-            if (*least, *most) != ("1", "1") {
-                field.extend([("minOccurs", *least), ("maxOccurs", *most)]);
+            if (*min_occurs, *max_occurs) != ("1", "1") {
+                field.extend([("minOccurs", *min_occurs), ("maxOccurs", *max_occurs)]);
             }
             sequence.empty("xsd:element", &field);
         }
     };
-    let answer = shape.answers;
-    for (name, inside) in [(shape.name.to_owned(), shape.parts), (format!("{}Response", shape.name), answer)] {
+    let response_parts = signature.response_parts;
+    for (name, inside) in
+        [(signature.name.to_owned(), signature.parts), (format!("{}Response", signature.name), response_parts)]
+    {
         schema.element("xsd:element", &[("name", &name)], |element| {
             element.element("xsd:complexType", &[], |kind| {
                 kind.element("xsd:sequence", &[], |sequence| parts(sequence, inside));
@@ -398,8 +406,8 @@ fn elements(schema: &mut Written, shape: &Shape) {
     }
 }
 
-fn message_name(operation: &str, what: &str) -> String {
-    format!("{operation}{}", if what.is_empty() { "Request" } else { what })
+fn message_name(operation: &str, suffix: &str) -> String {
+    format!("{operation}{}", if suffix.is_empty() { "Request" } else { suffix })
 }
 
 fn message(wsdl: &mut Written, name: &str, element: &str) {
@@ -410,16 +418,16 @@ fn message(wsdl: &mut Written, name: &str, element: &str) {
     });
 }
 
-fn ported(operation: &mut Written, name: &str) {
-    for (element, what) in [("wsdl:input", ""), ("wsdl:output", "Response")] {
-        operation.empty(element, &[("message", &format!("interface:{}", message_name(name, what)))]);
+fn port_operation(operation: &mut Written, name: &str) {
+    for (element, suffix) in [("wsdl:input", ""), ("wsdl:output", "Response")] {
+        operation.empty(element, &[("message", &format!("interface:{}", message_name(name, suffix)))]);
     }
     for exception in EXCEPTIONS {
         operation.empty("wsdl:fault", &[("name", exception), ("message", &format!("faults:{exception}"))]);
     }
 }
 
-/// Header element of an interface's messages.
+/// Returns the header element of an interface's messages.
 fn header_of(interface: Interface) -> &'static str {
     if interface == Interface::SmsNotification { NOTIFY_HEADER } else { REQUEST_HEADER }
 }
@@ -447,31 +455,31 @@ mod tests {
     const ADDRESS: &str = "http://node.example:8080/isag/services/AmountCharging";
 
     fn page(part: Part, family: Family) -> Element {
-        read(described(part, Interface::AmountCharging, family, ADDRESS).as_bytes()).expect("well-formed")
+        read(wsdl_document(part, Interface::AmountCharging, family, ADDRESS).as_bytes()).expect("well-formed")
     }
 
     #[test]
-    fn every_part_is_asked_for_by_the_address_that_imports_it() {
+    fn each_document_is_selected_by_its_import_url() {
         for family in Family::ALL {
             for part in [Part::Service, Part::Interface, Part::Faults, Part::Types] {
-                assert_eq!(Part::asked(&part.query(family)), Some((part, family)));
+                assert_eq!(Part::requested(&part.query(family)), Some((part, family)));
             }
         }
-        assert_eq!(Part::asked("wsdl"), Some((Part::Service, Family::ParlayX)));
-        assert_eq!(Part::asked("WSDL"), Some((Part::Service, Family::ParlayX)));
+        assert_eq!(Part::requested("wsdl"), Some((Part::Service, Family::ParlayX)));
+        assert_eq!(Part::requested("WSDL"), Some((Part::Service, Family::ParlayX)));
         for query in ["", "wsdl=x", "xsd", "names=ctcc", "wsdl&xsd=common", "wsdl&names=x", "wsdl&wsdl"] {
-            assert_eq!(Part::asked(query), None, "{query}");
+            assert_eq!(Part::requested(query), None, "{query}");
         }
     }
 
     #[test]
-    fn the_service_imports_the_interface_and_that_the_faults_and_types() {
+    fn service_imports_interface_faults_and_types() {
         for family in Family::ALL {
             let names = Names::served(family);
             let service = page(Part::Service, family);
             let import = service.child("import").expect("an import");
-            let wanted = format!("{ADDRESS}?wsdl=interface&names={}", family.word());
-            assert_eq!(import.attribute("", "location"), Some(wanted.as_str()));
+            let expected = format!("{ADDRESS}?wsdl=interface&names={}", family.word());
+            assert_eq!(import.attribute("", "location"), Some(expected.as_str()));
             let at = service
                 .child("service")
                 .and_then(|service| service.child("port")?.child("address")?.attribute("", "location"));

@@ -1,10 +1,9 @@
-//! The IVR menu as a state machine: the next step follows from the keys that a caller has pressed. It knows no clock,
-//! no account and no network.
+//! The IVR menu as a pure state machine: the next step depends only on the state and the keys pressed.
 //!
 //! ```text
-//!  Language ─▶ Menu ─1─▶ balance ─▶ Menu          4─▶ Decision ─1,2─▶ Code ─▶ word ─▶ Menu
-//!                ├─2,3─▶ Password ─▶ freeze, thaw ─▶ Menu        0─▶ operator   9─▶ Menu
-//!                                        └─ wrong: the same entry again, at most so many times, then goodbye
+//!  Language ─▶ Menu ─1─▶ balance ─▶ Menu          4─▶ Decision ─1,2─▶ Code ─▶ confirmation ─▶ Menu
+//!                ├─2,3─▶ Password ─▶ freeze, unfreeze ─▶ Menu        0─▶ operator   9─▶ Menu
+//!                                        └─ wrong: repeat the prompt up to the attempt limit, then hang up
 //! ```
 
 use mpss_domain::Refusal;
@@ -13,23 +12,23 @@ use mpss_secrets::password::PaymentPassword;
 
 use super::prompts::{Part, Sentence};
 
-/// Goes back to the menu from any entry below it.
+/// Key that returns to the main menu from any submenu.
 const BACK: &str = "*";
 
-/// State of a call: the entry that the caller has been asked for.
+/// Position in the menu: the input that the caller was prompted for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Place {
-    /// Choice of language.
+    /// Language selection.
     Language,
     /// The main menu.
     Menu,
-    /// Yes or no to a purchase.
+    /// Acceptance or rejection of a purchase.
     Decision,
-    /// The payment password, for a verb.
+    /// The payment password for an account operation.
     Password(Switch),
-    /// The code of the text, for a yes or a no.
+    /// The confirmation code from the SMS.
     Code {
-        /// Is it a yes?
+        /// `true` if the caller accepts the purchase.
         agreed: bool,
     },
 }
@@ -37,32 +36,35 @@ pub enum Place {
 /// An account operation that needs the payment password.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Switch {
-    /// 冻结.
+    /// Freezes the account (冻结).
     Freeze,
-    /// 解冻.
+    /// Unfreezes the account (解冻).
     Thaw,
 }
 
-/// State of a call: place in the menu, language, and tries of the present entry.
+/// State of a call between two steps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Standing {
+    /// The input that the caller was prompted for.
     pub place: Place,
+    /// Language of the call.
     pub language: Language,
+    /// Failed attempts at the current input.
     pub tries: u8,
 }
 
-/// An operation that the caller has chosen. Passwords and codes in it are never printed.
+/// An operation that the caller has chosen. `Debug` omits passwords and codes.
 #[derive(Clone)]
 pub enum Deed {
-    /// The accounts and what is in them.
+    /// Reads out the accounts and their balances.
     Balance,
-    /// Freeze, or unfreeze.
+    /// Freezes or unfreezes the account.
     Switch(Switch, PaymentPassword),
-    /// The word for a purchase.
+    /// Accepts or rejects a purchase.
     Confirm {
-        /// The code of the text.
+        /// The confirmation code from the SMS.
         code: u32,
-        /// Is it a yes?
+        /// `true` if the caller accepts the purchase.
         agreed: bool,
     },
 }
@@ -74,7 +76,7 @@ impl std::fmt::Debug for Deed {
 }
 
 impl Deed {
-    /// Its name for logs, without anything secret.
+    /// Returns the operation's name for logs.
     pub const fn name(&self) -> &'static str {
         match self {
             Self::Balance => "balance",
@@ -86,64 +88,67 @@ impl Deed {
     }
 }
 
-/// How a call continues.
+/// The gateway's action after playing the prompts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Then {
-    /// The caller enters something.
+    /// Collects keys for the next step.
     Collect(Standing),
-    /// A person takes over.
+    /// Transfers the call to a human operator.
     Transfer,
-    /// It ends.
+    /// Ends the call.
     HangUp,
 }
 
-/// Prompts, and how the call continues.
+/// The prompts of a step and the action that follows them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Next {
+    /// Prompts to play, in order.
     pub says: Vec<Part>,
+    /// Language of the prompts.
     pub language: Language,
+    /// Action after the prompts.
     pub then: Then,
 }
 
-/// Result of the keys pressed.
+/// Result of processing the keys pressed.
 #[derive(Debug, Clone)]
 pub enum Heard {
-    /// An answer at once.
+    /// The next step, which needs no operation.
     Next(Next),
-    /// Something is to be done first; [`after`] has the answer.
+    /// An operation to run first. Pass its result to [`after`].
     Do(Deed),
 }
 
-/// Functions that the menu offers.
+/// Configuration of the menu.
 #[derive(Debug, Clone, Copy)]
 pub struct Offer {
-    /// The one language; `None` to ask.
+    /// The only language, or `None` to let the caller choose.
     pub language: Option<Language>,
-    /// Is there somebody to be put through to?
+    /// `true` if calls can be transferred to a human operator.
     pub operator: bool,
-    /// Tries of one entry at most.
+    /// Maximum number of attempts per input.
     pub tries_max: u8,
 }
 
-/// A call comes in.
+/// Returns the first step of a call.
 pub fn begin(offer: Offer) -> Next {
     let place = if offer.language.is_some() { Place::Menu } else { Place::Language };
     let language = offer.language.unwrap_or_default();
-    ask(vec![Part::Say(Sentence::Welcome)], language, place, offer)
+    prompt(vec![Part::Say(Sentence::Welcome)], language, place, offer)
 }
 
-/// The caller has entered `digits`, or nothing in time.
+/// Processes the keys that the caller pressed. Empty `digits` mean that the input timed out.
 pub fn hear(standing: Standing, digits: &str, offer: Offer) -> Heard {
-    // The key that ends an entry says nothing.
+    // `#` only terminates the input.
     let digits = digits.strip_suffix('#').unwrap_or(digits);
     if digits.is_empty() {
-        return Heard::Next(again(standing, Part::Say(Sentence::NothingEntered), offer));
+        return Heard::Next(retry(standing, Part::Say(Sentence::NothingEntered), offer));
     }
     let language = standing.language;
-    let go = |place| Heard::Next(ask(Vec::new(), language, place, offer));
+    let go = |place| Heard::Next(prompt(Vec::new(), language, place, offer));
     match (standing.place, digits) {
-        (Place::Language, "1") => Heard::Next(ask(Vec::new(), Language::Chinese, Place::Menu, offer)),
-        (Place::Language, "2") => Heard::Next(ask(Vec::new(), Language::English, Place::Menu, offer)),
+        (Place::Language, "1") => Heard::Next(prompt(Vec::new(), Language::Chinese, Place::Menu, offer)),
+        (Place::Language, "2") => Heard::Next(prompt(Vec::new(), Language::English, Place::Menu, offer)),
         (Place::Menu, "1") => Heard::Do(Deed::Balance),
         (Place::Menu, "2") => go(Place::Password(Switch::Freeze)),
         (Place::Menu, "3") => go(Place::Password(Switch::Thaw)),
@@ -157,28 +162,29 @@ pub fn hear(standing: Standing, digits: &str, offer: Offer) -> Heard {
         (Place::Decision | Place::Password(_) | Place::Code { .. }, BACK) => go(Place::Menu),
         (Place::Password(switch), digits) => match PaymentPassword::parse(digits) {
             Some(password) => Heard::Do(Deed::Switch(switch, password)),
-            None => Heard::Next(again(standing, Part::Say(Sentence::NotUnderstood), offer)),
+            None => Heard::Next(retry(standing, Part::Say(Sentence::NotUnderstood), offer)),
         },
         (Place::Code { agreed }, digits) => match code_of(digits) {
             Some(code) => Heard::Do(Deed::Confirm { code, agreed }),
-            None => Heard::Next(again(standing, Part::Say(Sentence::NotUnderstood), offer)),
+            None => Heard::Next(retry(standing, Part::Say(Sentence::NotUnderstood), offer)),
         },
-        _ => Heard::Next(again(standing, Part::Say(Sentence::NotUnderstood), offer)),
+        _ => Heard::Next(retry(standing, Part::Say(Sentence::NotUnderstood), offer)),
     }
 }
 
-/// What was to be done is done, and this is to be said; or it was refused.
-pub fn after(standing: Standing, done: Result<Vec<Part>, Refusal>, offer: Offer) -> Next {
-    match done {
-        Ok(says) => ask(says, standing.language, Place::Menu, offer),
-        Err(refusal @ (Refusal::WrongPassword | Refusal::WrongCode)) => again(standing, Part::Refused(refusal), offer),
-        // Nothing that needs the password is done for a while: no use in going on.
+/// Returns the step after an operation, given its result prompts or its refusal.
+pub fn after(standing: Standing, result: Result<Vec<Part>, Refusal>, offer: Offer) -> Next {
+    match result {
+        Ok(says) => prompt(says, standing.language, Place::Menu, offer),
+        Err(refusal @ (Refusal::WrongPassword | Refusal::WrongCode)) => retry(standing, Part::Refused(refusal), offer),
+        // Every further password attempt would fail until the lock expires.
         Err(refusal @ Refusal::PasswordLocked(_)) => goodbye(vec![Part::Refused(refusal)], standing.language),
-        Err(refusal) => ask(vec![Part::Refused(refusal)], standing.language, Place::Menu, offer),
+        Err(refusal) => prompt(vec![Part::Refused(refusal)], standing.language, Place::Menu, offer),
     }
 }
 
-/// The caller belongs somewhere else: `home` says where, when it is one of ours.
+/// Ends the call of a number that this province does not serve. `home` is its home province, if it belongs to this
+/// operator.
 pub fn elsewhere(language: Language, home: Option<String>) -> Next {
     let says = match home {
         Some(province) => {
@@ -189,34 +195,34 @@ pub fn elsewhere(language: Language, home: Option<String>) -> Next {
     goodbye(says, language)
 }
 
-/// A call that goes on for too long ends, with what this step has come to.
+/// Ends a call that has reached the step limit, after playing the result of `next`.
 pub fn cut_off(next: Next) -> Next {
     let Then::Collect(standing) = next.then else { return next };
-    // What is asked for is not said: it can not be entered any more.
-    let asked = questions(standing.place, true);
-    let mut says: Vec<Part> = next.says.into_iter().filter(|part| !asked.contains(part)).collect();
+    // Omit the input prompts, because no input will be collected.
+    let input = input_prompts(standing.place, true);
+    let mut says: Vec<Part> = next.says.into_iter().filter(|part| !input.contains(part)).collect();
     says.push(Part::Say(Sentence::CallTooLong));
     goodbye(says, next.language)
 }
 
-/// The caller has ended the call.
+/// Returns the step after the caller has hung up.
 pub fn ended(language: Language) -> Next {
     Next { says: Vec::new(), language, then: Then::HangUp }
 }
 
-/// Says something and asks for an entry, for the first time.
-fn ask(mut says: Vec<Part>, language: Language, place: Place, offer: Offer) -> Next {
-    says.extend(questions(place, offer.operator));
+/// Plays `says` and prompts for the first attempt at an input.
+fn prompt(mut says: Vec<Part>, language: Language, place: Place, offer: Offer) -> Next {
+    says.extend(input_prompts(place, offer.operator));
     Next { says, language, then: Then::Collect(Standing { place, language, tries: 0 }) }
 }
 
-/// The same entry once more, or goodbye.
-fn again(standing: Standing, why: Part, offer: Offer) -> Next {
+/// Repeats the prompt, or ends the call at the attempt limit.
+fn retry(standing: Standing, reason: Part, offer: Offer) -> Next {
     let tries = standing.tries.saturating_add(1);
     if tries >= offer.tries_max {
-        return goodbye(vec![why], standing.language);
+        return goodbye(vec![reason], standing.language);
     }
-    let mut next = ask(vec![why], standing.language, standing.place, offer);
+    let mut next = prompt(vec![reason], standing.language, standing.place, offer);
     next.then = Then::Collect(Standing { tries, ..standing });
     next
 }
@@ -226,8 +232,8 @@ fn goodbye(mut says: Vec<Part>, language: Language) -> Next {
     Next { says, language, then: Then::HangUp }
 }
 
-/// Prompts that ask for an entry.
-fn questions(place: Place, operator: bool) -> Vec<Part> {
+/// Returns the prompts for an input.
+fn input_prompts(place: Place, operator: bool) -> Vec<Part> {
     let says: &[Sentence] = match place {
         Place::Language => &[Sentence::ChooseLanguage],
         Place::Menu if operator => &[Sentence::Menu, Sentence::MenuOperator],
@@ -240,7 +246,7 @@ fn questions(place: Place, operator: bool) -> Vec<Part> {
 }
 
 impl Place {
-    /// Digits that are collected at most.
+    /// Returns the maximum number of digits to collect.
     pub const fn digits_max(self) -> u8 {
         match self {
             Self::Language | Self::Menu | Self::Decision => 1,
@@ -248,7 +254,7 @@ impl Place {
         }
     }
 
-    /// Must what is entered be kept out of logs and recordings?
+    /// Returns `true` if the input must be kept out of logs and recordings.
     pub const fn is_secret(self) -> bool {
         matches!(self, Self::Password(_) | Self::Code { .. })
     }

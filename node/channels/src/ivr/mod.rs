@@ -1,16 +1,15 @@
-//! IVR (interactive voice response; product §2: operations by IVR): a gateway brings each step of a call, and is told
-//! which prompts to play and which keys to collect.
+//! IVR (interactive voice response, product §2). A voice gateway sends each step of a call and receives the prompts to
+//! play and the keys to collect.
 //!
 //! ```text
-//!  step ─▶ whose number? ─▶ state (of the gateway's keeping) + digits ─▶ menu ─▶ Next ──────────────▶ said
-//!             └─no: says where                                             └─▶ Deed ─▶ Home ─▶ after ─┘
+//!  step ─▶ local number? ─▶ state (kept by the gateway) + digits ─▶ menu ─▶ Next ──────────────▶ prompts
+//!             └─no: names the home province                             └─▶ Deed ─▶ Home ─▶ after ─┘
 //! ```
 //!
-//! Nothing of a call is kept here. Whatever is done because of a step is done under the id of the call and the step's number,
-//! so that a step which comes again, because our answer was lost, gets the same answer and does nothing again, at whichever
-//! node it comes in. That a subscriber calls from the line is one factor; what changes an account needs the payment
-//! password as well, as on the web; a purchase needs the code that was texted. Account changes are told by text as well,
-//! by the rules themselves.
+//! Nodes store no call state. The idempotency key of an operation is derived from the call id and the step number, so a
+//! repeated step gets the same response from any node and is applied once. The calling number is one authentication
+//! factor. An account change also needs the payment password, and a purchase needs the code sent by SMS. The domain
+//! reports account changes by SMS.
 
 use mpss_core::caller::{Caller, CallerRequest, Proof, Who};
 use mpss_core::context::Context;
@@ -37,10 +36,10 @@ use menu::{Deed, Heard, Next, Offer, Place, Standing, Switch, Then};
 use prompts::{Part, Sentence};
 use token::StepOf;
 
-/// Accounts to freeze or unfreeze: the first kind that exists.
-const USUAL: [AccountKind; 3] = [AccountKind::StoredValue, AccountKind::Communication, AccountKind::Bank];
+/// Account kinds in the order in which one is chosen for freezing or unfreezing.
+const ACCOUNT_KINDS: [AccountKind; 3] = [AccountKind::StoredValue, AccountKind::Communication, AccountKind::Bank];
 
-/// The IVR (interactive voice response) engine. Cheap to share.
+/// The IVR engine: runs the menu and the operations that callers choose.
 pub struct Calls {
     context: Context,
     home: Home,
@@ -50,9 +49,9 @@ pub struct Calls {
 /// Result of one step of a call.
 #[derive(Debug, Clone)]
 pub struct Stepped {
-    /// Prompts, and how the call continues.
+    /// The prompts and the action that follows them.
     pub next: Next,
-    /// The log's reply, when something was done.
+    /// The state machine's reply, if the step proposed a command.
     pub reply: Option<Reply>,
 }
 
@@ -63,14 +62,16 @@ impl From<Next> for Stepped {
 }
 
 impl Calls {
+    /// Creates the engine of a node.
     pub fn new(context: Context) -> Self {
         Self { home: Home::new(context.clone()), words: Words::new(context.clone()), context }
     }
 
-    /// One step of a call: where it stands, `None` for the first, and what was entered.
+    /// Runs one step of a call. `standing` is `None` for the first step.
     ///
     /// # Errors
-    /// [`RequestError::Busy`], [`RequestError::Unavailable`], [`RequestError::Unknown`]: the same step is to come again.
+    /// [`RequestError::Busy`], [`RequestError::Unavailable`], [`RequestError::Unknown`]: the gateway must repeat the
+    /// step.
     pub async fn step(
         &self,
         of: &StepOf<'_>,
@@ -78,17 +79,17 @@ impl Calls {
         digits: &str,
     ) -> Result<Stepped, RequestError> {
         let offer = self.offer();
-        let heard = match standing {
+        let input = match standing {
             None => Heard::Next(menu::begin(offer)),
             Some(standing) => menu::hear(standing, digits, offer),
         };
-        let stepped = match (heard, standing) {
-            // In which language it is told where to call has to be known first.
-            (Heard::Next(next), _) if next.asks_for(Place::Language) => next.into(),
-            (Heard::Next(next), _) => self.stranger(of.caller, next.language)?.unwrap_or(next).into(),
-            (Heard::Do(deed), Some(standing)) => match self.stranger(of.caller, standing.language)? {
+        let stepped = match (input, standing) {
+            // The language must be known before a caller is referred to another province.
+            (Heard::Next(next), _) if next.prompts_for(Place::Language) => next.into(),
+            (Heard::Next(next), _) => self.redirect(of.caller, next.language)?.unwrap_or(next).into(),
+            (Heard::Do(operation), Some(standing)) => match self.redirect(of.caller, standing.language)? {
                 Some(next) => next.into(),
-                None => self.carry_out(of, standing, deed, offer).await?,
+                None => self.run_operation(of, standing, operation, offer).await?,
             },
             (Heard::Do(_), None) => unreachable!("a call begins with a question"),
         };
@@ -108,8 +109,8 @@ impl Calls {
         Offer { language, operator: !settings.operator.is_empty(), tries_max: settings.entry_tries_max }
     }
 
-    /// Prompts for a caller whose home province is another one.
-    fn stranger(&self, caller: Msisdn, language: Language) -> Result<Option<Next>, RequestError> {
+    /// Returns the final step for a caller that this province does not serve, or `None` for a local subscriber.
+    fn redirect(&self, caller: Msisdn, language: Language) -> Result<Option<Next>, RequestError> {
         let wall = LogTime(self.context.seams.clock.wall_ms());
         let home = self.context.replica.read(|state| {
             let plan = state.plan();
@@ -121,28 +122,28 @@ impl Calls {
         Ok((!is_here).then(|| menu::elsewhere(language, home.map(|province| province.to_string()))))
     }
 
-    /// Does something and says what it came to.
-    async fn carry_out(
+    /// Runs an operation and returns the step that announces its result.
+    async fn run_operation(
         &self,
         of: &StepOf<'_>,
         standing: Standing,
-        deed: Deed,
+        operation: Deed,
         offer: Offer,
     ) -> Result<Stepped, RequestError> {
-        match self.act(of.caller, request(of, deed.name()), deed).await {
+        match self.execute(of.caller, request(of, operation.name()), operation).await {
             Ok((says, reply)) => Ok(Stepped { next: menu::after(standing, Ok(says), offer), reply }),
             Err(RequestError::Refused { refusal, .. }) => Ok(menu::after(standing, Err(refusal), offer).into()),
             Err(error) => Err(error),
         }
     }
 
-    async fn act(
+    async fn execute(
         &self,
         caller: Msisdn,
         request: CallerRequest,
-        deed: Deed,
+        operation: Deed,
     ) -> Result<(Vec<Part>, Option<Reply>), RequestError> {
-        match deed {
+        match operation {
             Deed::Balance => Ok((self.balance(caller).await?, None)),
             Deed::Switch(switch, password) => {
                 let account = self.account(caller).await?;
@@ -156,12 +157,12 @@ impl Calls {
             }
             Deed::Confirm { code, agreed } => {
                 let reply = self.home.confirm(request, caller, code, agreed).await?;
-                Ok((word_of(&reply.outcome), Some(reply)))
+                Ok((confirmation_prompts(&reply.outcome), Some(reply)))
             }
         }
     }
 
-    /// Reads out a subscriber's balances.
+    /// Returns the prompts that read out a subscriber's balances.
     async fn balance(&self, of: Msisdn) -> Result<Vec<Part>, RequestError> {
         let SmsAnswer::Accounts(accounts) = self.words.own_accounts(of).await? else {
             unreachable!("accounts are answered with accounts")
@@ -183,21 +184,22 @@ impl Calls {
         Ok(if says.is_empty() { vec![Part::Say(Sentence::NoAccounts)] } else { says })
     }
 
-    /// The account that is frozen or unfrozen. One that was closed is taken when there is no other, so that a step
-    /// which comes again after that is still the same request.
+    /// Returns the account to freeze or unfreeze. Falls back to a closed account, so that a step repeated after the
+    /// closure is still the same request.
     async fn account(&self, of: Msisdn) -> Result<AccountId, RequestError> {
-        let look = move |state: &State| {
-            let mine = || USUAL.into_iter().filter_map(|kind| state.select_account(of, AccountSelector::Kind(kind)));
-            let open = mine().find(|account| account.status != AccountStatus::Closed);
-            open.or_else(|| mine().next()).map(|account| account.id)
+        let read = move |state: &State| {
+            let accounts =
+                || ACCOUNT_KINDS.into_iter().filter_map(|kind| state.select_account(of, AccountSelector::Kind(kind)));
+            let open = accounts().find(|account| account.status != AccountStatus::Closed);
+            open.or_else(|| accounts().next()).map(|account| account.id)
         };
-        let found = self.context.replica.read_linearizable(look).await?;
+        let found = self.context.replica.read_linearizable(read).await?;
         found.ok_or(RequestError::refused(Refusal::AccountNotFound))
     }
 }
 
 impl Next {
-    fn asks_for(&self, place: Place) -> bool {
+    fn prompts_for(&self, place: Place) -> bool {
         matches!(self.then, Then::Collect(standing) if standing.place == place)
     }
 }
@@ -207,24 +209,24 @@ fn available(amount: Money) -> [Part; 2] {
 }
 
 /// Prompts for the result of a purchase confirmation.
-fn word_of(outcome: &Outcome) -> Vec<Part> {
-    let Outcome::ConfirmationReply(word) = outcome else { return vec![Part::Say(Sentence::ResultByText)] };
-    let sentence = if word.agreed { Sentence::PurchaseAgreed } else { Sentence::PurchaseRefused };
-    let mut says = vec![Part::Say(sentence), Part::Name(word.title.clone()), Part::Amount(word.amount)];
-    if word.agreed {
+fn confirmation_prompts(outcome: &Outcome) -> Vec<Part> {
+    let Outcome::ConfirmationReply(reply) = outcome else { return vec![Part::Say(Sentence::ResultByText)] };
+    let sentence = if reply.agreed { Sentence::PurchaseAgreed } else { Sentence::PurchaseRefused };
+    let mut says = vec![Part::Say(sentence), Part::Name(reply.title.clone()), Part::Amount(reply.amount)];
+    if reply.agreed {
         says.push(Part::Say(Sentence::ResultByText));
     }
     says
 }
 
-/// The request for what is done because of a step, asked for by the subscriber who calls. What was entered is no part of
-/// it: a step is done once, and the answer to it stays what it was.
-fn request(of: &StepOf<'_>, deed: &str) -> CallerRequest {
+/// Returns the request of a step, on behalf of the calling subscriber. The digits are not part of its digest, so a step
+/// is applied once and its response never changes.
+fn request(of: &StepOf<'_>, operation: &str) -> CallerRequest {
     let mut digest = Sha256::new();
     digest.update(b"mpss-ivr-step");
     of.write(|part| digest.update(part));
     let key = u128::from_be_bytes(digest.finalize()[..16].try_into().expect("SHA-256 has 32 bytes"));
-    let content = Sha256::new().chain_update(b"mpss-ivr-deed").chain_update(deed).finalize();
+    let content = Sha256::new().chain_update(b"mpss-ivr-deed").chain_update(operation).finalize();
     let id = Request { key, content: u64::from_be_bytes(content[..8].try_into().expect("SHA-256 has 32 bytes")) };
     CallerRequest::new(Caller::new(Who::Subscriber(of.caller), Proof::CallingNumber), id)
 }

@@ -1,5 +1,5 @@
-//! Voice prompts: one table of sentences in both languages, each with a stable id that a gateway can play a recording
-//! by. Amounts, digits and names are parts of their own.
+//! Voice prompts in both languages. Each sentence has a stable id by which a gateway selects a recording. Amounts,
+//! digits and names are separate parts.
 
 use mpss_domain::accounts::Language;
 use mpss_domain::{Money, Refusal};
@@ -8,14 +8,14 @@ macro_rules! sentences {
     ($($(#[$doc:meta])* $name:ident = $id:literal $zh:literal $en:literal;)*) => {
         /// A sentence of the menu.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-        pub enum Sentence { $($(#[$doc])* $name,)* }
+        pub enum Sentence { $(#[doc = $en] $(#[$doc])* $name,)* }
 
         impl Sentence {
-            /// Every one.
+            /// All sentences.
             #[cfg(test)]
-            pub const ALL: &'static [Self] = &[$(Self::$name,)*];
+            pub(super) const ALL: &'static [Self] = &[$(Self::$name,)*];
 
-            /// Stable id, by which a recording is found.
+            /// Returns the stable id of the recording.
             pub const fn id(self) -> &'static str {
                 match self { $(Self::$name => $id,)* }
             }
@@ -33,7 +33,7 @@ macro_rules! sentences {
 
 sentences! {
     Welcome = "welcome" "欢迎使用移动支付。" "Welcome to mobile payment.";
-    /// In both languages: nothing is chosen yet.
+    /// Bilingual, because no language has been chosen yet.
     ChooseLanguage = "choose_language" "中文请按1。For English, press 2." "中文请按1。For English, press 2.";
     Menu = "menu"
         "查询余额请按1，冻结账户请按2，解冻账户请按3，确认交易请按4，重听请按9。"
@@ -71,7 +71,7 @@ sentences! {
     NoSubscriber = "no_subscriber" "本号码不能使用本服务。" "This service is not for this number.";
 }
 
-/// One part of what is said.
+/// One part of a prompt.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Part {
     /// A sentence.
@@ -80,14 +80,14 @@ pub enum Part {
     Refused(Refusal),
     /// An amount.
     Amount(Money),
-    /// Digits, each said by itself.
+    /// Digits, read one by one.
     Digits(String),
     /// A name, read aloud.
     Name(String),
 }
 
 impl Part {
-    /// Id of the recording; for parts that are not recorded, their type.
+    /// Returns the id of the recording, or the kind of a part that has no recording.
     pub fn id(&self) -> String {
         match self {
             Self::Say(sentence) => sentence.id().to_owned(),
@@ -98,7 +98,7 @@ impl Part {
         }
     }
 
-    /// `prompt`, `amount`, `digits` or `name`.
+    /// Returns `prompt`, `amount`, `digits` or `name`.
     pub const fn kind(&self) -> &'static str {
         match self {
             Self::Say(_) | Self::Refused(_) => "prompt",
@@ -108,7 +108,7 @@ impl Part {
         }
     }
 
-    /// What is to be said, for a machine that says amounts and digits in its own way.
+    /// Returns the raw amount, digits or name, for a gateway that synthesizes them itself.
     pub fn value(&self) -> Option<String> {
         match self {
             Self::Say(_) | Self::Refused(_) => None,
@@ -117,7 +117,7 @@ impl Part {
         }
     }
 
-    /// The words.
+    /// Returns the spoken text.
     pub fn text(&self, language: Language) -> String {
         match (self, language) {
             (Self::Say(sentence), Language::Chinese) => sentence.zh().to_owned(),
@@ -131,7 +131,7 @@ impl Part {
     }
 }
 
-/// The language as RFC 5646 has it.
+/// Returns the RFC 5646 language tag.
 pub const fn tag(language: Language) -> &'static str {
     match language {
         Language::Chinese => "zh-CN",

@@ -1,4 +1,5 @@
-//! The menu as a table, every branch; and that no keys whatever do anything without the right secret, or go on for ever.
+//! Table tests of every menu branch, and property tests: no input has an effect without the right secret, and every
+//! call ends.
 
 #![allow(clippy::unwrap_used, reason = "tests")]
 
@@ -13,10 +14,10 @@ use super::token::{StepOf, open, seal};
 const OFFER: Offer = Offer { language: None, operator: true, tries_max: 3 };
 const RIGHT: &str = "739164";
 
-/// Steps after which a call is taken to go on for ever.
-const STEPS_NEVER: usize = 1_000;
+/// Number of steps after which a call counts as endless.
+const ENDLESS_STEPS: usize = 1_000;
 
-const PLACES: [Place; 7] = [
+const POSITIONS: [Place; 7] = [
     Place::Language,
     Place::Menu,
     Place::Decision,
@@ -30,8 +31,8 @@ fn at(place: Place) -> Standing {
     Standing { place, language: Language::Chinese, tries: 0 }
 }
 
-/// What is said, where the call goes on, and after how many tries.
-fn told(next: &Next) -> String {
+/// Describes a step: its prompts, the next position and the attempt count.
+fn describe(next: &Next) -> String {
     let says: Vec<String> = next.says.iter().map(Part::id).collect();
     let then = match next.then {
         Then::Collect(standing) => format!("{:?}/{}", standing.place, standing.tries),
@@ -40,19 +41,19 @@ fn told(next: &Next) -> String {
     format!("{} -> {then}", says.join(" "))
 }
 
-fn heard(standing: Standing, digits: &str) -> String {
+fn press(standing: Standing, digits: &str) -> String {
     match hear(standing, digits, OFFER) {
-        Heard::Next(next) => told(&next),
-        Heard::Do(deed) => format!("do {deed:?}"),
+        Heard::Next(next) => describe(&next),
+        Heard::Do(operation) => format!("do {operation:?}"),
     }
 }
 
 #[test]
-fn the_menu() {
+fn each_input_leads_to_the_expected_step() {
     let freeze = Place::Password(Switch::Freeze);
-    let thaw = Place::Password(Switch::Thaw);
+    let unfreeze = Place::Password(Switch::Thaw);
     let (yes, no) = (Place::Code { agreed: true }, Place::Code { agreed: false });
-    for (place, digits, wanted) in [
+    for (place, digits, expected) in [
         (Place::Language, "1", "menu menu_operator -> Menu/0"),
         (Place::Language, "2#", "menu menu_operator -> Menu/0"),
         (Place::Language, "3", "not_understood choose_language -> Language/1"),
@@ -79,34 +80,34 @@ fn the_menu() {
         (freeze, "73*164", "not_understood enter_password -> Password(Freeze)/1"),
         (freeze, "", "nothing_entered enter_password -> Password(Freeze)/1"),
         (freeze, "*", "menu menu_operator -> Menu/0"),
-        (thaw, "739164#", "do thaw"),
-        (thaw, "*#", "menu menu_operator -> Menu/0"),
-        (thaw, "?", "not_understood enter_password -> Password(Thaw)/1"),
+        (unfreeze, "739164#", "do thaw"),
+        (unfreeze, "*#", "menu menu_operator -> Menu/0"),
+        (unfreeze, "?", "not_understood enter_password -> Password(Thaw)/1"),
         (yes, "000000", "do agree"),
         (no, "999999#", "do refuse"),
         (yes, "12345", "not_understood enter_code -> Code { agreed: true }/1"),
         (no, "", "nothing_entered enter_code -> Code { agreed: false }/1"),
         (no, "*", "menu menu_operator -> Menu/0"),
     ] {
-        assert_eq!(heard(at(place), digits), wanted, "{place:?} {digits:?}");
+        assert_eq!(press(at(place), digits), expected, "{place:?} {digits:?}");
     }
 }
 
 #[test]
-fn a_call_begins_with_what_there_is_to_choose() {
-    assert_eq!(told(&begin(OFFER)), "welcome choose_language -> Language/0");
+fn first_step_follows_the_configuration() {
+    assert_eq!(describe(&begin(OFFER)), "welcome choose_language -> Language/0");
     let english = begin(Offer { language: Some(Language::English), operator: false, ..OFFER });
-    assert_eq!((told(&english).as_str(), english.language), ("welcome menu -> Menu/0", Language::English));
-    let nobody = hear(at(Place::Menu), "0", Offer { operator: false, ..OFFER });
-    assert!(matches!(nobody, Heard::Next(next) if told(&next) == "not_understood menu -> Menu/1"));
+    assert_eq!((describe(&english).as_str(), english.language), ("welcome menu -> Menu/0", Language::English));
+    let no_operator = hear(at(Place::Menu), "0", Offer { operator: false, ..OFFER });
+    assert!(matches!(no_operator, Heard::Next(next) if describe(&next) == "not_understood menu -> Menu/1"));
     let Heard::Next(chosen) = hear(at(Place::Language), "2", OFFER) else { panic!("an answer") };
     assert_eq!(chosen.language, Language::English);
 }
 
 #[test]
-fn what_was_done_or_refused_is_said() {
+fn operation_result_is_announced() {
     let freeze = at(Place::Password(Switch::Freeze));
-    for (standing, done, wanted) in [
+    for (standing, done, expected) in [
         (freeze, Ok(vec![Part::Say(Sentence::AccountFrozen)]), "account_frozen menu menu_operator -> Menu/0"),
         (freeze, Err(Refusal::WrongPassword), "refusal.wrong_password enter_password -> Password(Freeze)/1"),
         (Standing { tries: 2, ..freeze }, Err(Refusal::WrongPassword), "refusal.wrong_password goodbye -> HangUp"),
@@ -123,13 +124,13 @@ fn what_was_done_or_refused_is_said() {
             "refusal.nothing_to_confirm menu menu_operator -> Menu/0",
         ),
     ] {
-        assert_eq!(told(&after(standing, done.clone(), OFFER)), wanted, "{standing:?} {done:?}");
+        assert_eq!(describe(&after(standing, done.clone(), OFFER)), expected, "{standing:?} {done:?}");
     }
 }
 
 #[test]
-fn every_entry_is_tried_so_often_and_then_it_is_goodbye() {
-    for place in PLACES {
+fn call_ends_at_the_attempt_limit() {
+    for place in POSITIONS {
         let mut standing = at(place);
         for tries in 1..3 {
             let Heard::Next(next) = hear(standing, "", OFFER) else { panic!("an answer") };
@@ -137,28 +138,28 @@ fn every_entry_is_tried_so_often_and_then_it_is_goodbye() {
             assert_eq!(again, Standing { tries, ..at(place) });
             standing = again;
         }
-        assert_eq!(heard(standing, ""), "nothing_entered goodbye -> HangUp", "{place:?}");
+        assert_eq!(press(standing, ""), "nothing_entered goodbye -> HangUp", "{place:?}");
     }
 }
 
 #[test]
-fn who_belongs_elsewhere_is_told_where() {
+fn visitor_is_referred_to_the_home_province() {
     let visitor = elsewhere(Language::Chinese, Some("51".into()));
-    assert_eq!(told(&visitor), "home_elsewhere digits call_home goodbye -> HangUp");
+    assert_eq!(describe(&visitor), "home_elsewhere digits call_home goodbye -> HangUp");
     assert_eq!(visitor.says[1].text(Language::Chinese), "51");
-    assert_eq!(told(&elsewhere(Language::English, None)), "no_subscriber goodbye -> HangUp");
+    assert_eq!(describe(&elsewhere(Language::English, None)), "no_subscriber goodbye -> HangUp");
 }
 
 #[test]
-fn a_call_that_is_cut_off_still_says_what_was_done() {
+fn last_result_is_announced_at_the_step_limit() {
     let done = after(at(Place::Password(Switch::Freeze)), Ok(vec![Part::Say(Sentence::AccountFrozen)]), OFFER);
-    assert_eq!(told(&cut_off(done)), "account_frozen call_too_long goodbye -> HangUp");
+    assert_eq!(describe(&cut_off(done)), "account_frozen call_too_long goodbye -> HangUp");
     let ended = elsewhere(Language::Chinese, None);
     assert_eq!(cut_off(ended.clone()), ended);
 }
 
 #[test]
-fn every_sentence_has_one_id_and_words_in_both_languages() {
+fn every_sentence_has_a_unique_id_and_both_languages() {
     let mut ids: Vec<&str> = Sentence::ALL.iter().map(|sentence| sentence.id()).collect();
     ids.sort_unstable();
     ids.dedup();
@@ -176,17 +177,17 @@ fn of<'a>(gateway: &'a str, call: &'a str, called: &'a str, (caller, started_at,
 }
 
 #[test]
-fn a_state_is_good_for_one_step_of_one_call_only() {
-    let (key, mine) = ([7; 32], of("gz", "c-1", "10001", (18_900_000_001, 1_000, 2)));
-    for place in PLACES {
+fn token_is_valid_for_one_step_of_one_call() {
+    let (key, own) = ([7; 32], of("gz", "c-1", "10001", (18_900_000_001, 1_000, 2)));
+    for place in POSITIONS {
         for language in [Language::Chinese, Language::English] {
             let standing = Standing { place, language, tries: 2 };
-            assert_eq!(open(&key, &mine, &seal(&key, &mine, standing)), Some(standing));
+            assert_eq!(open(&key, &own, &seal(&key, &own, standing)), Some(standing));
         }
     }
-    let sealed = seal(&key, &mine, at(Place::Menu));
-    // Golden: calls that are under way go on at a node of the next version.
-    assert_eq!(&sealed[..8], "01020100");
+    let token = seal(&key, &own, at(Place::Menu));
+    // Golden value: calls in progress must continue on a node of the next version.
+    assert_eq!(&token[..8], "01020100");
     for other in [
         of("sz", "c-1", "10001", (18_900_000_001, 1_000, 2)),
         of("gz", "c-2", "10001", (18_900_000_001, 1_000, 2)),
@@ -196,32 +197,32 @@ fn a_state_is_good_for_one_step_of_one_call_only() {
         of("gz", "c-1", "10001", (18_900_000_001, 1_001, 2)),
         of("gz", "c-1", "10001", (18_900_000_001, 1_000, 3)),
     ] {
-        assert_eq!(open(&key, &other, &sealed), None, "{other:?}");
+        assert_eq!(open(&key, &other, &token), None, "{other:?}");
     }
-    assert_eq!(open(&[8; 32], &mine, &sealed), None);
-    for forged in ["", "00", "zz", &sealed[2..], &format!("{sealed}00"), &sealed.replacen("0102", "0104", 1)] {
-        assert_eq!(open(&key, &mine, forged), None, "{forged}");
+    assert_eq!(open(&[8; 32], &own, &token), None);
+    for forged in ["", "00", "zz", &token[2..], &format!("{token}00"), &token.replacen("0102", "0104", 1)] {
+        assert_eq!(open(&key, &own, forged), None, "{forged}");
     }
 }
 
-/// Plays keys against a subscriber whose password is [`RIGHT`] and who is asked about one purchase with code 000042; says
-/// how many steps it took and what was done.
-fn played(keys: &[String], steps_max: usize) -> (usize, Vec<&'static str>) {
+/// Runs a call with `keys` for a subscriber whose password is [`RIGHT`] and who has one pending purchase with code 000042.
+/// Returns the number of steps and the operations that succeeded.
+fn run_call(keys: &[String], steps_max: usize) -> (usize, Vec<&'static str>) {
     let (mut next, mut done) = (begin(OFFER), Vec::new());
-    for (step, digits) in keys.iter().cycle().enumerate().take(STEPS_NEVER) {
+    for (step, digits) in keys.iter().cycle().enumerate().take(ENDLESS_STEPS) {
         let Then::Collect(standing) = next.then else { return (step, done) };
         next = match hear(standing, digits, OFFER) {
             Heard::Next(next) => next,
-            Heard::Do(deed) => {
-                let result = match &deed {
+            Heard::Do(operation) => {
+                let result = match &operation {
                     Deed::Balance => Ok(Vec::new()),
                     Deed::Switch(_, password) if password.reveal() == RIGHT => Ok(Vec::new()),
                     Deed::Switch(..) => Err(Refusal::WrongPassword),
                     Deed::Confirm { code: 42, .. } => Ok(Vec::new()),
                     Deed::Confirm { .. } => Err(Refusal::WrongCode),
                 };
-                if result.is_ok() && !matches!(deed, Deed::Balance) {
-                    done.push(deed.name());
+                if result.is_ok() && !matches!(operation, Deed::Balance) {
+                    done.push(operation.name());
                 }
                 after(standing, result, OFFER)
             }
@@ -230,24 +231,24 @@ fn played(keys: &[String], steps_max: usize) -> (usize, Vec<&'static str>) {
             next = cut_off(next);
         }
     }
-    (STEPS_NEVER, done)
+    (ENDLESS_STEPS, done)
 }
 
 proptest! {
     #[test]
-    fn any_keys_end_within_the_bound_and_do_nothing_without_the_secret(
+    fn any_input_ends_within_the_limit_and_needs_the_secret(
         keys in proptest::collection::vec("[0-9*#]{0,1}|[0-9*#]{5,8}|739164#?|000042", 1..40),
     ) {
-        let (steps, done) = played(&keys, 60);
+        let (steps, done) = run_call(&keys, 60);
         prop_assert!(steps <= 60, "{steps}");
         let knows = |secret: &str| keys.iter().any(|entry| entry.strip_suffix('#').unwrap_or(entry) == secret);
-        for deed in done {
-            prop_assert!(knows(if matches!(deed, "freeze" | "thaw") { RIGHT } else { "000042" }), "{deed}");
+        for operation in done {
+            prop_assert!(knows(if matches!(operation, "freeze" | "thaw") { RIGHT } else { "000042" }), "{operation}");
         }
     }
 
     #[test]
-    fn nothing_that_was_entered_is_printed(digits in "[0-9]{6}") {
+    fn debug_output_omits_entered_digits(digits in "[0-9]{6}") {
         for place in [Place::Password(Switch::Freeze), Place::Code { agreed: true }] {
             let shown = format!("{:?}", hear(at(place), &digits, OFFER));
             prop_assert!(!shown.contains(&digits), "{shown}");

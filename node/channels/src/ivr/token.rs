@@ -1,7 +1,7 @@
-//! Signed state of a call, which the gateway keeps between two steps.
+//! Signed call state, which the gateway keeps between two steps.
 //!
-//! A call may come to another node with every step, and nodes die; so none of them keeps it. What the gateway gives back
-//! holds no secret. It is bound to everything that a step names, so that it is good for that step of that call only.
+//! Each step may reach a different node, so nodes store no call state. The token contains no secret. Its MAC covers all
+//! fields that identify a step, so it is valid only for that step of that call.
 
 use mpss_domain::Msisdn;
 use mpss_domain::accounts::Language;
@@ -10,21 +10,21 @@ use zeroize::Zeroizing;
 
 use super::menu::{Place, Standing, Switch};
 
-/// Separates these proofs from anything else ever made with the same key.
+/// Domain separator of the MAC.
 const DOMAIN: &[u8] = b"mpss-ivr-state-v1";
 
-/// The form that is written; another one is not read.
+/// Version of the token format. Other versions are rejected.
 const VERSION: u8 = 1;
 
-/// Bytes before the proof.
-const BARE: usize = 4;
+/// Length of the payload before the MAC, in bytes.
+const PAYLOAD_BYTES: usize = 4;
 
-/// A step of a call, as a state is bound to it.
+/// The identity of one step of a call.
 #[derive(Debug, Clone, Copy)]
 pub struct StepOf<'a> {
     /// The gateway that handles the call.
     pub gateway: &'a str,
-    /// The gateway's name for the call.
+    /// The gateway's id of the call.
     pub call: &'a str,
     /// The caller's number.
     pub caller: Msisdn,
@@ -32,12 +32,12 @@ pub struct StepOf<'a> {
     pub called: &'a str,
     /// Start of the call, in ms since 1970.
     pub started_at: u64,
-    /// Its number, from 1 on.
+    /// Step number, starting at 1.
     pub step: u32,
 }
 
 impl StepOf<'_> {
-    /// Everything that names the step, each part with its length in front.
+    /// Passes an unambiguous encoding of all fields to `to`.
     pub fn write(&self, mut to: impl FnMut(&[u8])) {
         for part in [self.gateway, self.call, self.called] {
             to(&(part.len() as u64).to_be_bytes());
@@ -49,33 +49,33 @@ impl StepOf<'_> {
     }
 }
 
-/// The state for a step.
+/// Returns the signed token that carries `standing` to the step `of`.
 pub fn seal(key: &[u8], of: &StepOf<'_>, standing: Standing) -> String {
-    let bare = [VERSION, place_number(standing.place), language_number(standing.language), standing.tries];
-    let mut sealed = bare.to_vec();
-    sealed.extend(proof(key, of, &bare).iter());
-    hex::encode(sealed)
+    let payload = [VERSION, position_number(standing.place), language_number(standing.language), standing.tries];
+    let mut token = payload.to_vec();
+    token.extend(step_mac(key, of, &payload).iter());
+    hex::encode(token)
 }
 
-/// Opens a signed call state; `None` when it was not issued for this step.
-pub fn open(key: &[u8], of: &StepOf<'_>, sealed: &str) -> Option<Standing> {
-    let bytes = hex::decode(sealed).ok()?;
-    let (bare, given) = bytes.split_at_checked(BARE)?;
-    if !is_same(&proof(key, of, bare), given) {
+/// Verifies a token. Returns `None` unless it was issued for this step.
+pub fn open(key: &[u8], of: &StepOf<'_>, token: &str) -> Option<Standing> {
+    let bytes = hex::decode(token).ok()?;
+    let (payload, given) = bytes.split_at_checked(PAYLOAD_BYTES)?;
+    if !is_same(&step_mac(key, of, payload), given) {
         return None;
     }
-    let [VERSION, place, language, tries] = *bare else { return None };
-    Some(Standing { place: place_of(place)?, language: language_of(language)?, tries })
+    let [VERSION, place, language, tries] = *payload else { return None };
+    Some(Standing { place: position_of(place)?, language: language_of(language)?, tries })
 }
 
-fn proof(key: &[u8], of: &StepOf<'_>, bare: &[u8]) -> Zeroizing<Vec<u8>> {
+fn step_mac(key: &[u8], of: &StepOf<'_>, payload: &[u8]) -> Zeroizing<Vec<u8>> {
     let mut step = Vec::new();
     of.write(|part| step.extend_from_slice(part));
-    mac(key, &[DOMAIN, &step, bare])
+    mac(key, &[DOMAIN, &step, payload])
 }
 
-/// Places by number; a number is never used again.
-const PLACES: [(u8, Place); 7] = [
+/// Wire numbers of the menu positions. A number is never reused.
+const POSITIONS: [(u8, Place); 7] = [
     (1, Place::Language),
     (2, Place::Menu),
     (3, Place::Decision),
@@ -85,12 +85,12 @@ const PLACES: [(u8, Place); 7] = [
     (7, Place::Code { agreed: false }),
 ];
 
-fn place_number(place: Place) -> u8 {
-    PLACES.iter().find(|(_, known)| *known == place).map(|(number, _)| *number).expect("every place has a number")
+fn position_number(place: Place) -> u8 {
+    POSITIONS.iter().find(|(_, known)| *known == place).map(|(number, _)| *number).expect("every position has a number")
 }
 
-fn place_of(number: u8) -> Option<Place> {
-    PLACES.iter().find(|(known, _)| *known == number).map(|(_, place)| *place)
+fn position_of(number: u8) -> Option<Place> {
+    POSITIONS.iter().find(|(known, _)| *known == number).map(|(_, place)| *place)
 }
 
 const fn language_number(language: Language) -> u8 {

@@ -1,8 +1,8 @@
-//! An answer as VoiceXML 2.1, for gateways that are driven by documents: one form, that says, collects and submits the next
-//! step.
+//! Renders a step as VoiceXML 2.1, for document-driven gateways: one form that plays the prompts, collects keys and
+//! submits the next step.
 //!
-//! Each prompt is an `audio` whose source is its stable id below `prompts/`, and whose words are said when there is no such
-//! recording. The form is submitted to the path it came from; whoever signs for the gateway adds the headers.
+//! Each prompt is an `audio` element whose source is its stable id below `prompts/`, with its text as the fallback. The
+//! form is submitted to the same path; the proxy that signs for the gateway adds the headers.
 
 use mpss_gateways::soap::Written;
 
@@ -10,7 +10,7 @@ use super::menu::{Next, Then};
 use super::prompts::{Part, tag};
 use super::token::StepOf;
 
-/// The media type.
+/// Media type of a VoiceXML document.
 pub const MEDIA_TYPE: &str = "application/voicexml+xml";
 
 const NAMESPACE: &str = "http://www.w3.org/2001/vxml";
@@ -18,33 +18,33 @@ const NAMESPACE: &str = "http://www.w3.org/2001/vxml";
 /// Form fields submitted with the next step.
 const FIELDS: &str = "caller called started_at step state digits";
 
-/// Data of a VoiceXML document beside its prompts.
+/// The data of a VoiceXML document other than its prompts.
 pub struct Sheet<'a> {
-    /// The step it answers.
+    /// The step that the document responds to.
     pub of: &'a StepOf<'a>,
-    /// The time the call began, as the gateway wrote it.
+    /// Start of the call, as the gateway formatted it.
     pub started_at: &'a str,
     /// Path that the next step is posted to.
     pub path: &'a str,
-    /// The state for the next step.
+    /// The signed state for the next step.
     pub state: Option<&'a str>,
     /// Timeout for keys to be pressed, in ms.
     pub timeout_ms: u64,
-    /// The operator's number.
+    /// Phone number of the human operator.
     pub operator: &'a str,
 }
 
-/// The document.
-pub fn write(next: &Next, sheet: &Sheet<'_>) -> String {
+/// Renders the document.
+pub fn write(next: &Next, data: &Sheet<'_>) -> String {
     let root = [("version", "2.1"), ("xmlns", NAMESPACE), ("xml:lang", tag(next.language))];
     Written::document(|xml| {
-        xml.element("vxml", &root, |xml| match (next.then, sheet.state) {
+        xml.element("vxml", &root, |xml| match (next.then, data.state) {
             (Then::Collect(standing), Some(state)) => {
                 let digits_max = standing.place.digits_max();
-                collect(xml, next, sheet, state, digits_max);
+                collect(xml, next, data, state, digits_max);
             }
             (Then::Transfer, _) => {
-                let to = format!("tel:{}", sheet.operator);
+                let to = format!("tel:{}", data.operator);
                 xml.element("form", &[], |xml| {
                     xml.element("transfer", &[("dest", &to), ("bridge", "false")], |xml| say(xml, next));
                 });
@@ -59,19 +59,19 @@ pub fn write(next: &Next, sheet: &Sheet<'_>) -> String {
     })
 }
 
-fn collect(xml: &mut Written, next: &Next, sheet: &Sheet<'_>, state: &str, digits_max: u8) {
-    let step = (sheet.of.step + 1).to_string();
-    let timeout = format!("{}ms", sheet.timeout_ms);
+fn collect(xml: &mut Written, next: &Next, data: &Sheet<'_>, state: &str, digits_max: u8) {
+    let step = (data.of.step + 1).to_string();
+    let timeout = format!("{}ms", data.timeout_ms);
     let values = [
-        ("caller", sheet.of.caller.to_string()),
-        ("called", sheet.of.called.to_owned()),
-        ("started_at", sheet.started_at.to_owned()),
+        ("caller", data.of.caller.to_string()),
+        ("called", data.of.called.to_owned()),
+        ("started_at", data.started_at.to_owned()),
         ("step", step),
         ("state", state.to_owned()),
     ];
     xml.element("form", &[], |xml| {
         for (name, value) in &values {
-            // Values are letters, digits, `:`, `+`, `-`, `.`: nothing that ends a literal.
+            // Values contain only letters, digits, `:`, `+`, `-` and `.`, so they cannot end the literal.
             xml.empty("var", &[("name", name), ("expr", &format!("'{value}'"))]);
         }
         xml.element("field", &[("name", "digits")], |xml| {
@@ -83,15 +83,15 @@ fn collect(xml: &mut Written, next: &Next, sheet: &Sheet<'_>, state: &str, digit
             for event in ["noinput", "nomatch"] {
                 xml.element(event, &[], |xml| {
                     xml.empty("assign", &[("name", "digits"), ("expr", if event == "noinput" { "''" } else { "'?'" })]);
-                    submit(xml, sheet.path);
+                    submit(xml, data.path);
                 });
             }
-            xml.element("filled", &[], |xml| submit(xml, sheet.path));
+            xml.element("filled", &[], |xml| submit(xml, data.path));
         });
     });
 }
 
-/// One to so many keys.
+/// Writes a grammar of 1 to `digits_max` keys.
 fn grammar(xml: &mut Written, digits_max: u8) {
     let repeat = format!("1-{digits_max}");
     let attributes =
@@ -116,15 +116,15 @@ fn submit(xml: &mut Written, path: &str) {
 fn say(xml: &mut Written, next: &Next) {
     xml.element("prompt", &[], |xml| {
         for part in &next.says {
-            let words = part.text(next.language);
+            let text = part.text(next.language);
             match part {
                 Part::Say(_) | Part::Refused(_) => {
                     let source = format!("prompts/{}/{}.wav", tag(next.language), part.id());
-                    xml.element("audio", &[("src", &source)], |xml| xml.text(&words));
+                    xml.element("audio", &[("src", &source)], |xml| xml.text(&text));
                 }
-                Part::Amount(_) => xml.element("say-as", &[("interpret-as", "currency")], |xml| xml.text(&words)),
-                Part::Digits(_) => xml.element("say-as", &[("interpret-as", "digits")], |xml| xml.text(&words)),
-                Part::Name(_) => xml.element("s", &[], |xml| xml.text(&words)),
+                Part::Amount(_) => xml.element("say-as", &[("interpret-as", "currency")], |xml| xml.text(&text)),
+                Part::Digits(_) => xml.element("say-as", &[("interpret-as", "digits")], |xml| xml.text(&text)),
+                Part::Name(_) => xml.element("s", &[], |xml| xml.text(&text)),
             }
         }
     });

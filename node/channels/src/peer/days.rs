@@ -1,4 +1,4 @@
-//! The days that an answer names, so that the asking province writes its lines under them (accounting 2).
+//! The clearing days in a response, under which the calling province records its own entries (accounting 2).
 
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::AnyId;
@@ -8,33 +8,33 @@ use mpss_routing::notes::NamedDays;
 use mpss_routing::wire::PeerAnswer;
 use serde::Serialize;
 
-use super::{Answer, PeerDoor, json_answer};
+use super::{HandlerResult, PeerState, json_response};
 
-/// What another province has asked about.
+/// The subject of another province's request.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum About {
-    /// A payment, its fate or its capture.
+pub(super) enum Subject {
+    /// A payment, its status or its capture.
     Payment(PaymentId),
     /// A reversal or refund of a payment.
-    Undoing(PaymentId, AnyId),
+    Return(PaymentId, AnyId),
     /// A transfer or a prize.
     Credit(AnyId),
 }
 
-impl About {
-    /// The row that has its days.
+impl Subject {
+    /// Returns the name of the row that holds the days.
     fn name(self) -> Name {
         match self {
-            Self::Payment(payment) | Self::Undoing(payment, _) => payment.into(),
+            Self::Payment(payment) | Self::Return(payment, _) => payment.into(),
             Self::Credit(event) => Name::Id(event),
         }
     }
 
-    /// The same however often it is asked.
+    /// Returns the clearing days. They are the same for every repetition of the request.
     pub(super) fn days(self, state: &State) -> NamedDays {
         let (payment, event) = match self {
             Self::Payment(payment) => (None, AnyId::of(payment)),
-            Self::Undoing(payment, event) => (Some(payment), event),
+            Self::Return(payment, event) => (Some(payment), event),
             Self::Credit(event) => (None, event),
         };
         let days = state.clearing_days(payment, Some(event));
@@ -45,21 +45,22 @@ impl About {
     }
 }
 
-/// An answer with its days, as it goes over the wire.
+/// The wire format of a response with its clearing days.
 #[derive(Serialize)]
-pub(super) struct Dated {
+pub(super) struct DatedResponse {
     #[serde(flatten)]
-    pub(super) answer: PeerAnswer,
+    pub(super) response: PeerAnswer,
     #[serde(flatten)]
     pub(super) days: NamedDays,
 }
 
-impl PeerDoor {
-    /// The answer to a message about `about`, with the days as of the entry that has decided it.
-    pub(super) async fn dated_answer(&self, about: About, result: Result<Reply, RequestError>) -> Answer {
-        let answer = self.answer(result)?;
-        let days = self.context.replica.read_at_about(answer.log_index, about.name(), |state| about.days(state)).await;
-        // It is decided: the other province must ask again, and not take it for undone.
-        Ok(json_answer(&Dated { days: days.map_err(|_| RequestError::Unknown)?, answer }))
+impl PeerState {
+    /// Returns the response to a request about `subject`, with the days as of the log entry that decided it.
+    pub(super) async fn dated_response(&self, subject: Subject, result: Result<Reply, RequestError>) -> HandlerResult {
+        let response = self.response(result)?;
+        let days =
+            self.context.replica.read_at_about(response.log_index, subject.name(), |state| subject.days(state)).await;
+        // The request was applied, so a failure here must be reported as unknown, never as not applied.
+        Ok(json_response(&DatedResponse { days: days.map_err(|_| RequestError::Unknown)?, response }))
     }
 }

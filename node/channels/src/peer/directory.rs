@@ -1,4 +1,4 @@
-//! `POST /peer/v1/directory`, where a node announces itself and gets the directory, and `POST /peer/v1/probe`.
+//! Endpoints for the node directory, connectivity probes and certificate revocation lists.
 
 use std::collections::BTreeMap;
 
@@ -13,32 +13,32 @@ use mpss_http::{EdgeCode, Problem};
 use mpss_runtime::NodeName;
 use serde::{Deserialize, Serialize};
 
-use super::{Answer, Message, PeerDoor};
+use super::{HandlerResult, Message, PeerState};
 
-/// The route of announcements, at the national platform.
+/// Path at which a node announces itself to the national platform and receives the directory.
 pub const PATH: &str = "/peer/v1/directory";
-/// The route of probes.
+/// Path of connectivity probes.
 pub const PROBE_PATH: &str = "/peer/v1/probe";
-/// The route of revocation lists.
+/// Path that accepts certificate revocation lists.
 pub const LIST_PATH: &str = "/peer/v1/revocations";
 
 type Certificate = Option<axum::Extension<NodeName>>;
 
-fn proved(certificate: Certificate) -> Result<(ProvinceId, u64), Problem> {
+fn authenticated_node(certificate: Certificate) -> Result<(ProvinceId, u64), Problem> {
     certificate
         .and_then(|node| Some((ProvinceId::new(node.province)?, node.number)))
         .ok_or_else(|| EdgeCode::NotYourProvince.into())
 }
 
 pub(super) async fn announce(
-    State(PeerDoor { context, .. }): State<PeerDoor>,
+    State(PeerState { context, .. }): State<PeerState>,
     node: Certificate,
     message: Message,
-) -> Answer {
+) -> HandlerResult {
     if !(context.province.is_national() && context.settings.nation.has_directory()) {
         return Err(Problem::detailed(EdgeCode::UnknownRoute, "this node keeps no directory: see nation.directory"));
     }
-    let (province, number) = proved(node)?;
+    let (province, number) = authenticated_node(node)?;
     let change = DirectoryChange::Announced(province, number, message.read::<Announcement>()?);
     let known =
         context.replica.read_linearizable(|state| state.directory().clone()).await.map_err(RequestError::from)?;
@@ -47,42 +47,43 @@ pub(super) async fn announce(
     Ok(Json(new).into_response())
 }
 
-/// Takes the root's list, in PEM, from any province: it proves itself, and can only be a newer one.
+/// Imports the root CA's revocation list (PEM). Any province may send it, because it is signed and only a newer list is
+/// accepted.
 pub(super) async fn import_list(
-    State(PeerDoor { context, .. }): State<PeerDoor>,
+    State(PeerState { context, .. }): State<PeerState>,
     node: Certificate,
     message: Message,
-) -> Answer {
-    let (_, own) = (proved(node)?, context.certificates.clone().ok_or(EdgeCode::UnknownRoute)?);
+) -> HandlerResult {
+    let (_, own) = (authenticated_node(node)?, context.certificates.clone().ok_or(EdgeCode::UnknownRoute)?);
     let imported =
         context.on_thread("revocations", move || own.import_list(&String::from_utf8_lossy(&message.body))).await?;
-    imported.map(IntoResponse::into_response).map_err(|why| Problem::detailed(EdgeCode::InvalidValue, why))
+    imported.map(IntoResponse::into_response).map_err(|reason| Problem::detailed(EdgeCode::InvalidValue, reason))
 }
 
-/// A probe.
+/// A connectivity probe.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Probe {
-    /// Has the province probe all that it is connected to.
+    /// If `true`, the probed province in turn probes every province that it knows.
     pub onward: bool,
 }
 
-/// The way from the probed province to another.
+/// Connectivity from the probed province to another province.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Way {
-    /// The peer doors that it knows of the other.
+    /// The known peer URLs of the other province.
     pub urls: Vec<String>,
-    /// `None` when one of them has answered.
+    /// The error, or `None` if one of the URLs responded.
     pub failure: Option<String>,
 }
 
 pub(super) async fn probe(
-    State(PeerDoor { context, .. }): State<PeerDoor>,
+    State(PeerState { context, .. }): State<PeerState>,
     node: Certificate,
     message: Message,
-) -> Answer {
-    let (_, Probe { onward }) = (proved(node)?, message.read()?);
+) -> HandlerResult {
+    let (_, Probe { onward }) = (authenticated_node(node)?, message.read()?);
     let dispatch = &context.dispatch;
-    let ways = context.peer_urls().into_iter().filter(|_| onward).map(|(province, urls)| async move {
+    let probes = context.peer_urls().into_iter().filter(|_| onward).map(|(province, urls)| async move {
         let failure = match dispatch
             .post_once(province, PROBE_PATH, serde_json::json!(Probe { onward: false }).to_string().into())
             .await
@@ -92,5 +93,5 @@ pub(super) async fn probe(
         };
         (province.to_string(), Way { urls, failure })
     });
-    Ok(Json(BTreeMap::from_iter(futures::future::join_all(ways).await)).into_response())
+    Ok(Json(BTreeMap::from_iter(futures::future::join_all(probes).await)).into_response())
 }

@@ -1,4 +1,4 @@
-//! The signature on each message that moves money.
+//! Verification of the signature on each message that moves money.
 
 use axum::http::request::Parts;
 use mpss_core::caller::{Caller, Proof, Who};
@@ -14,8 +14,8 @@ use mpss_secrets::message_signature::{SIGNATURE, SIGNATURE_INPUT};
 
 use super::Message;
 
-/// The difference between two clocks that certificates tolerate, in seconds.
-const CLOCKS_APART_S: u64 = 2 * 86_400;
+/// Tolerated clock skew, in seconds; the same as for certificates.
+const CLOCK_SKEW_MAX_S: u64 = 2 * 86_400;
 
 /// Verifies the signature of a message from `province`, and returns it with the certificates of its key.
 ///
@@ -31,12 +31,12 @@ pub(super) fn verified(
         return Ok(None);
     };
     let header = |name| parts.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    let is_of_now = |signature: &PeerSignature| {
-        signature.created_s.abs_diff(context.seams.clock.real_ms() / 1_000) <= CLOCKS_APART_S
+    let is_recent = |signature: &PeerSignature| {
+        signature.created_s.abs_diff(context.seams.clock.real_ms() / 1_000) <= CLOCK_SKEW_MAX_S
     };
     let key = trust.payment_key_of(province, header(CERTIFICATES));
     let Some(signature) =
-        key.and_then(|key| covered.verified(header(SIGNATURE_INPUT), header(SIGNATURE), key)).filter(is_of_now)
+        key.and_then(|key| covered.verified(header(SIGNATURE_INPUT), header(SIGNATURE), key)).filter(is_recent)
     else {
         metrics::counter!("mpss_tls_refused_total", "door" => "peer", "reason" => "bad_signature").increment(1);
         return Err(Problem::field(
@@ -49,19 +49,19 @@ pub(super) fn verified(
 }
 
 impl Message {
-    /// Has the signature of a debit go into the log with it.
+    /// Attaches the signature of a debit to the caller, so that it is logged with the command.
     pub(super) fn keep_signature(
         &mut self,
         context: &Context,
-        ask: &PaymentMessage,
+        request: &PaymentMessage,
         pay: &PayRequest,
     ) -> Result<(), Problem> {
         let Some((signature, certificates)) = self.signature.take() else {
             return Ok(());
         };
         let PayRequest { payment, order, msisdn, amount, serving, .. } = *pay;
-        // Another spelling would be signed, and could not be written again.
-        if [&ask.payment_id, &ask.order_id, &ask.msisdn]
+        // The log stores parsed values, so a signature over a non-canonical spelling could not be verified later.
+        if [&request.payment_id, &request.order_id, &request.msisdn]
             != [payment.to_string(), order.to_string(), msisdn.to_string()].each_ref()
         {
             return Err(Problem::field(

@@ -1,4 +1,4 @@
-//! The inter-province API against a real replica.
+//! Tests of the inter-province API against a real replica.
 
 #![allow(clippy::unwrap_used, reason = "tests")]
 
@@ -15,13 +15,13 @@ use super::*;
 
 mod accounting;
 
-struct Border {
+struct TestPeer {
     trial: Trial,
     router: Router,
     next: std::sync::atomic::AtomicU16,
 }
 
-impl Border {
+impl TestPeer {
     async fn open() -> Self {
         let trial = Trial::start().await;
         trial.open(local(1), Money::yuan(10)).await;
@@ -49,7 +49,7 @@ impl Border {
         value["result"].clone()
     }
 
-    /// An identity as 51 would issue it.
+    /// Returns an id issued by province 51.
     fn id(&self, letter: char) -> String {
         let serial = self.next.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
         let now = self.trial.context.replica.read(mpss_domain::State::now);
@@ -92,101 +92,101 @@ fn sichuan() -> ProvinceId {
     ProvinceId::new(51).unwrap()
 }
 
-fn done(answer: &(u16, Value)) {
-    assert_eq!((answer.0, &answer.1["result"]), (200, &json!({"kind": "done"})), "{answer:?}");
-    assert!(answer.1["log_index"].as_u64().unwrap() > 0);
+fn assert_done(result: &(u16, Value)) {
+    assert_eq!((result.0, &result.1["result"]), (200, &json!({"kind": "done"})), "{result:?}");
+    assert!(result.1["log_index"].as_u64().unwrap() > 0);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_payment_is_made_once_however_often_it_is_asked_for() {
-    let border = Border::open().await;
-    let payment = border.payment(300);
+async fn repeated_payment_refund_and_reversal_apply_once() {
+    let peer = TestPeer::open().await;
+    let payment = peer.payment(300);
     let id = payment["payment_id"].as_str().unwrap().to_owned();
-    assert_eq!(border.fate(&id).await, json!({"kind": "fate", "fate": "unknown"}));
+    assert_eq!(peer.fate(&id).await, json!({"kind": "fate", "fate": "unknown"}));
     for _ in 0..3 {
-        done(&border.post(PAYMENTS, &payment).await);
+        assert_done(&peer.post(PAYMENTS, &payment).await);
     }
-    assert_eq!((border.balance(), border.fate(&id).await), (700, json!({"kind": "fate", "fate": "captured"})));
+    assert_eq!((peer.balance(), peer.fate(&id).await), (700, json!({"kind": "fate", "fate": "captured"})));
 
-    let refund = json!({"refund_id": border.id('R'), "amount_fen": 100, "serving": "51"});
+    let refund = json!({"refund_id": peer.id('R'), "amount_fen": 100, "serving": "51"});
     for _ in 0..2 {
-        done(&border.post(&format!("/peer/v1/payments/{id}/refunds"), &refund).await);
+        assert_done(&peer.post(&format!("/peer/v1/payments/{id}/refunds"), &refund).await);
     }
-    assert_eq!((border.balance(), border.fate(&id).await["fate"].clone()), (800, json!("captured")));
+    assert_eq!((peer.balance(), peer.fate(&id).await["fate"].clone()), (800, json!("captured")));
 
-    let second = border.payment(200);
+    let second = peer.payment(200);
     let id = second["payment_id"].as_str().unwrap().to_owned();
-    done(&border.post(PAYMENTS, &second).await);
-    let reversal = json!({"reversal_id": border.id('V'), "order_id": second["order_id"], "serving": "51"});
+    assert_done(&peer.post(PAYMENTS, &second).await);
+    let reversal = json!({"reversal_id": peer.id('V'), "order_id": second["order_id"], "serving": "51"});
     for _ in 0..2 {
-        done(&border.post(&format!("/peer/v1/payments/{id}/reversal"), &reversal).await);
+        assert_done(&peer.post(&format!("/peer/v1/payments/{id}/reversal"), &reversal).await);
     }
-    assert_eq!((border.balance(), border.fate(&id).await["fate"].clone()), (800, json!("reversed")));
+    assert_eq!((peer.balance(), peer.fate(&id).await["fate"].clone()), (800, json!("reversed")));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_reversal_that_comes_first_forbids_the_payment() {
-    let border = Border::open().await;
-    let payment = border.payment(300);
+async fn payment_after_its_reversal_is_refused() {
+    let peer = TestPeer::open().await;
+    let payment = peer.payment(300);
     let id = payment["payment_id"].as_str().unwrap().to_owned();
-    let reversal = json!({"reversal_id": border.id('V'), "order_id": payment["order_id"], "serving": "51"});
-    done(&border.post(&format!("/peer/v1/payments/{id}/reversal"), &reversal).await);
-    let (status, late) = border.post(PAYMENTS, &payment).await;
+    let reversal = json!({"reversal_id": peer.id('V'), "order_id": payment["order_id"], "serving": "51"});
+    assert_done(&peer.post(&format!("/peer/v1/payments/{id}/reversal"), &reversal).await);
+    let (status, late) = peer.post(PAYMENTS, &payment).await;
     assert_eq!((status, &late["result"]["number"]), (200, &json!(Refusal::AlreadyReversed.number())));
-    assert_eq!((border.balance(), border.fate(&id).await["fate"].clone()), (1_000, json!("reversed")));
+    assert_eq!((peer.balance(), peer.fate(&id).await["fate"].clone()), (1_000, json!("reversed")));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_refusal_is_an_answer_and_keeps_its_data() {
-    let border = Border::open().await;
-    let payment = border.payment_with(300, "555555", |_| {});
-    let (status, answer) = border.post(PAYMENTS, &payment).await;
-    assert_eq!((status, &answer["result"]["number"]), (200, &json!(Refusal::WrongPassword.number())));
+async fn refusal_returns_200_with_its_details() {
+    let peer = TestPeer::open().await;
+    let payment = peer.payment_with(300, "555555", |_| {});
+    let (status, result) = peer.post(PAYMENTS, &payment).await;
+    assert_eq!((status, &result["result"]["number"]), (200, &json!(Refusal::WrongPassword.number())));
     let id = payment["payment_id"].as_str().unwrap().to_owned();
-    let fate = border.fate(&id).await;
+    let fate = peer.fate(&id).await;
     assert_eq!((&fate["fate"], &fate["refusal"]), (&json!("declined"), &json!(Refusal::WrongPassword.number())));
     for _ in 0..4 {
-        let payment = border.payment_with(300, "555555", |_| {});
-        border.post(PAYMENTS, &payment).await;
+        let payment = peer.payment_with(300, "555555", |_| {});
+        peer.post(PAYMENTS, &payment).await;
     }
-    let (_, locked) = border.post(PAYMENTS, &border.payment(300)).await;
+    let (_, locked) = peer.post(PAYMENTS, &peer.payment(300)).await;
     assert_eq!(locked["result"]["number"], json!(Refusal::PasswordLocked(LogTime(0)).number()));
     assert!(locked["result"]["detail"].as_str().unwrap().parse::<u64>().unwrap() > 1_000_000_000_000);
-    let (_, much) = border.post(PAYMENTS, &border.payment(1_000_000_000)).await;
+    let (_, much) = peer.post(PAYMENTS, &peer.payment(1_000_000_000)).await;
     assert_eq!(much["result"]["kind"], "refused");
-    assert_eq!(border.balance(), 1_000);
+    assert_eq!(peer.balance(), 1_000);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_transfer_is_credited_once() {
-    let border = Border::open().await;
+    let peer = TestPeer::open().await;
     let transfer = json!({
-        "transfer_id": border.id('T'), "payer": "13300000001", "payee": local(1).to_string(), "amount_fen": 250, "epoch": 1,
+        "transfer_id": peer.id('T'), "payer": "13300000001", "payee": local(1).to_string(), "amount_fen": 250, "epoch": 1,
     });
     for _ in 0..2 {
-        done(&border.post(TRANSFERS, &transfer).await);
+        assert_done(&peer.post(TRANSFERS, &transfer).await);
     }
-    assert_eq!(border.balance(), 1_250);
-    let nobody = json!({
-        "transfer_id": border.id('T'), "payer": "13300000001", "payee": local(9).to_string(), "amount_fen": 250, "epoch": 1,
+    assert_eq!(peer.balance(), 1_250);
+    let invalid = json!({
+        "transfer_id": peer.id('T'), "payer": "13300000001", "payee": local(9).to_string(), "amount_fen": 250, "epoch": 1,
     });
-    let (status, answer) = border.post(TRANSFERS, &nobody).await;
-    assert_eq!((status, &answer["result"]["number"]), (200, &json!(Refusal::PayeeNotFound.number())));
+    let (status, result) = peer.post(TRANSFERS, &invalid).await;
+    assert_eq!((status, &result["result"]["number"]), (200, &json!(Refusal::PayeeNotFound.number())));
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_not_understood_is_refused_by_field_and_nothing_moves() {
-    let border = Border::open().await;
-    let id = border.id('P');
+async fn invalid_message_names_the_field_and_moves_no_money() {
+    let peer = TestPeer::open().await;
+    let id = peer.id('P');
     let reversal = format!("/peer/v1/payments/{id}/reversal");
     let refunds = format!("/peer/v1/payments/{id}/refunds");
     let here = "20260101120000000-44-00001";
-    let (pay, back) =
-        (border.payment(300), json!({"reversal_id": border.id('V'), "order_id": border.id('O'), "serving": "51"}));
-    let bill = border.bill("0123456789abcdef0123456789abcdef", 300, false);
-    let give = json!({"refund_id": border.id('R'), "amount_fen": 1, "serving": "51"});
-    let send = json!({"transfer_id": border.id('T'), "payer": "13300000001", "payee": local(1).to_string(), "amount_fen": 1, "epoch": 1});
-    for (path, good, field, value, code) in [
+    let (pay, reversal_body) =
+        (peer.payment(300), json!({"reversal_id": peer.id('V'), "order_id": peer.id('O'), "serving": "51"}));
+    let bill = peer.bill("0123456789abcdef0123456789abcdef", 300, false);
+    let refund_body = json!({"refund_id": peer.id('R'), "amount_fen": 1, "serving": "51"});
+    let send = json!({"transfer_id": peer.id('T'), "payer": "13300000001", "payee": local(1).to_string(), "amount_fen": 1, "epoch": 1});
+    for (path, valid, field, value, code) in [
         (PAYMENTS, &pay, "payment_id", json!("P1"), "invalid_id"),
         (PAYMENTS, &pay, "payment_id", json!(format!("P{here}")), "invalid_id"),
         (PAYMENTS, &pay, "order_id", json!(format!("O{here}")), "invalid_id"),
@@ -209,18 +209,18 @@ async fn what_is_not_understood_is_refused_by_field_and_nothing_moves() {
         (PAYMENTS, &bill, "bill", json!({"customer": "+".to_owned() + &"1".repeat(31)}), "invalid_value"),
         (PAYMENTS, &bill, "bill", json!({"flat": 7}), "unknown_field"),
         (PAYMENTS, &pay, "extra", json!(1), "unknown_field"),
-        (&reversal, &back, "reversal_id", json!(format!("V{here}")), "invalid_id"),
-        (&reversal, &back, "serving", json!("44"), "invalid_id"),
-        (&refunds, &give, "amount_fen", json!(-5), "out_of_range"),
-        (&refunds, &give, "refund_id", json!(""), "invalid_id"),
+        (&reversal, &reversal_body, "reversal_id", json!(format!("V{here}")), "invalid_id"),
+        (&reversal, &reversal_body, "serving", json!("44"), "invalid_id"),
+        (&refunds, &refund_body, "amount_fen", json!(-5), "out_of_range"),
+        (&refunds, &refund_body, "refund_id", json!(""), "invalid_id"),
         (TRANSFERS, &send, "payee", json!("2"), "invalid_msisdn"),
         (TRANSFERS, &send, "transfer_id", json!("x"), "invalid_id"),
     ] {
-        let mut body = good.clone();
+        let mut body = valid.clone();
         body[field] = value.clone();
-        let (status, answer) = border.post(path, &body).await;
-        assert_eq!((status, &answer["code"]), (400, &json!(code)), "{path} {field} {value}: {answer}");
-        assert!(answer["field"].is_string(), "{answer}");
+        let (status, result) = peer.post(path, &body).await;
+        assert_eq!((status, &result["code"]), (400, &json!(code)), "{path} {field} {value}: {result}");
+        assert!(result["field"].is_string(), "{result}");
     }
     for (method, path, body, status) in [
         ("POST", PAYMENTS, "", 400),
@@ -232,23 +232,23 @@ async fn what_is_not_understood_is_refused_by_field_and_nothing_moves() {
         ("GET", "/peer/v2/payments/x", "", 404),
         ("POST", "/v1/orders", "{}", 404),
     ] {
-        assert_eq!(border.send(method, path, body).await.0, status, "{method} {path}");
+        assert_eq!(peer.send(method, path, body).await.0, status, "{method} {path}");
     }
     let large = format!("{{\"title\":\"{}\"}}", "x".repeat(MESSAGE_BYTES_MAX));
-    assert_eq!(border.send("POST", PAYMENTS, large).await.0, 413);
-    assert_eq!(border.balance(), 1_000);
+    assert_eq!(peer.send("POST", PAYMENTS, large).await.0, 413);
+    assert_eq!(peer.balance(), 1_000);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_province_that_can_not_decide_says_that_nothing_was_done() {
-    let border = Border::open().await;
-    let payment = border.payment(300);
+async fn stopped_replica_returns_503_not_done() {
+    let peer = TestPeer::open().await;
+    let payment = peer.payment(300);
     let id = payment["payment_id"].as_str().unwrap().to_owned();
-    border.trial.context.replica.shutdown().await;
+    peer.trial.context.replica.shutdown().await;
     for (method, path, body) in
         [("POST", PAYMENTS.to_owned(), payment.to_string()), ("GET", format!("/peer/v1/payments/{id}"), String::new())]
     {
-        let (status, response, problem) = border.send(method, &path, body).await;
+        let (status, response, problem) = peer.send(method, &path, body).await;
         assert_eq!((status, &problem["code"]), (503, &json!("unavailable")), "{problem}");
         assert_eq!(response.headers()["mpss-not-done"], "1");
         assert!(response.headers().contains_key("retry-after"));
@@ -256,18 +256,18 @@ async fn a_province_that_can_not_decide_says_that_nothing_was_done() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_can_not_be_done_in_time_is_unknown() {
-    let border = Border::open().await;
-    let payment = border.payment(300);
+async fn timeout_is_never_reported_as_not_done() {
+    let peer = TestPeer::open().await;
+    let payment = peer.payment(300);
     let request = Request::post(PAYMENTS).header(wire::DEADLINE_HEADER, "0").body(Body::from(payment.to_string()));
-    let response = border.router.clone().oneshot(request.unwrap()).await.unwrap();
-    // Unknown, or done: never "nothing happened" once it was begun.
+    let response = peer.router.clone().oneshot(request.unwrap()).await.unwrap();
+    // Once processing has started, the result is done or unknown, never not applied.
     assert!(matches!(response.status().as_u16(), 200 | 504), "{}", response.status());
     assert!(!response.headers().contains_key("mpss-not-done"));
 }
 
-impl Border {
-    /// A code of the subscriber, good for so much.
+impl TestPeer {
+    /// Issues a payment code of the subscriber for up to `yuan`.
     async fn code(&self, yuan: i64) -> String {
         let account = self.trial.context.replica.read(|state| state.subscriber(local(1)).unwrap().accounts[1].unwrap());
         let safe = self.trial.context.pins.clone().unwrap();
@@ -288,57 +288,55 @@ impl Border {
         payment
     }
 
-    async fn whose(&self, code: &str) -> Value {
-        let (status, answer) = self.post(CODES, &json!({"payment_code": code, "serving": "51"})).await;
-        assert_eq!(status, 200, "{answer}");
-        answer["result"].clone()
+    async fn code_owner(&self, code: &str) -> Value {
+        let (status, result) = self.post(CODES, &json!({"payment_code": code, "serving": "51"})).await;
+        assert_eq!(status, 200, "{result}");
+        result["result"].clone()
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_code_says_whose_it_is_and_pays_once() {
-    let border = Border::open().await;
-    let code = border.code(5).await;
-    let whose = border.whose(&code).await;
-    assert_eq!((&whose["kind"], &whose["msisdn"]), (&json!("code_of"), &json!(local(1).to_string())));
-    let payment = border.payment_by(&code, 300);
+async fn payment_code_identifies_its_owner_and_pays_once() {
+    let peer = TestPeer::open().await;
+    let code = peer.code(5).await;
+    let code_owner = peer.code_owner(&code).await;
+    assert_eq!((&code_owner["kind"], &code_owner["msisdn"]), (&json!("code_of"), &json!(local(1).to_string())));
+    let payment = peer.payment_by(&code, 300);
     for _ in 0..3 {
-        done(&border.post(PAYMENTS, &payment).await);
+        assert_done(&peer.post(PAYMENTS, &payment).await);
     }
-    assert_eq!(border.balance(), 700, "the same payment is the same answer, though the code is used");
+    assert_eq!(peer.balance(), 700, "the same payment is the same answer, though the code is used");
     let used = json!({"kind": "refused", "number": Refusal::PaymentCodeUsed.number()});
-    assert_eq!(border.post(PAYMENTS, &border.payment_by(&code, 100)).await.1["result"], used);
-    assert_eq!(border.whose(&code).await, used);
-    let much = border.post(PAYMENTS, &border.payment_by(&border.code(5).await, 501)).await.1;
+    assert_eq!(peer.post(PAYMENTS, &peer.payment_by(&code, 100)).await.1["result"], used);
+    assert_eq!(peer.code_owner(&code).await, used);
+    let much = peer.post(PAYMENTS, &peer.payment_by(&peer.code(5).await, 501)).await.1;
     assert_eq!(much["result"]["number"], Refusal::AmountAboveCode.number());
-    assert_eq!(border.balance(), 700);
+    assert_eq!(peer.balance(), 700);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_code_that_nobody_has_is_refused_and_counted() {
-    let border = Border::open().await;
-    border.code(5).await;
-    let random = &*border.trial.context.seams.random;
+async fn unknown_payment_code_is_refused_and_counted() {
+    let peer = TestPeer::open().await;
+    peer.code(5).await;
+    let random = &*peer.trial.context.seams.random;
     let guess = CodeDigits::draw(ProvinceId::new(44).unwrap(), random);
-    let before = border.trial.commands();
+    let before = peer.trial.commands();
     let unknown = json!({"kind": "refused", "number": Refusal::PaymentCodeUnknown.number()});
-    assert_eq!(border.whose(guess.reveal()).await, unknown);
-    assert!(border.trial.commands() > before, "it is counted in the log");
-    assert_eq!(border.post(PAYMENTS, &border.payment_by(guess.reveal(), 100)).await.1["result"], unknown);
-    // What is no code of this province, and what says two things.
+    assert_eq!(peer.code_owner(guess.reveal()).await, unknown);
+    assert!(peer.trial.commands() > before, "it is counted in the log");
+    assert_eq!(peer.post(PAYMENTS, &peer.payment_by(guess.reveal(), 100)).await.1["result"], unknown);
+    // A code of another province, and a request with both a code and a password.
     let far = CodeDigits::draw(sichuan(), random);
-    let (status, answer) = border.post(CODES, &json!({"payment_code": far.reveal(), "serving": "51"})).await;
-    assert_eq!((status, &answer["code"]), (400, &json!("invalid_value")), "{answer}");
-    let mut both = border.payment_by(guess.reveal(), 100);
-    both["sealed_password"] = border.payment(100)["sealed_password"].take();
-    let (status, answer) = border.post(PAYMENTS, &both).await;
-    assert_eq!((status, &answer["code"]), (400, &json!("conflicting_fields")), "{answer}");
-    assert_eq!(border.balance(), 1_000);
+    let (status, result) = peer.post(CODES, &json!({"payment_code": far.reveal(), "serving": "51"})).await;
+    assert_eq!((status, &result["code"]), (400, &json!("invalid_value")), "{result}");
+    let mut both = peer.payment_by(guess.reveal(), 100);
+    both["sealed_password"] = peer.payment(100)["sealed_password"].take();
+    let (status, result) = peer.post(PAYMENTS, &both).await;
+    assert_eq!((status, &result["code"]), (400, &json!("conflicting_fields")), "{result}");
+    assert_eq!(peer.balance(), 1_000);
 }
 
-impl Border {
-    async fn knows_bills(&self) {}
-
+impl TestPeer {
     fn bill(&self, customer: &str, fen: i64, with_password: bool) -> Value {
         let mut body = self.payment(fen);
         body["bill"] = json!({ "customer": customer });
@@ -350,28 +348,27 @@ impl Border {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_bill_goes_without_the_password_once_one_of_its_customer_went_with_it() {
-    let border = Border::open().await;
-    border.knows_bills().await;
+async fn bill_needs_no_password_after_first_payment_for_the_customer() {
+    let peer = TestPeer::open().await;
     let (flat, other) = ("0".repeat(32), "f".repeat(32));
     let needed = json!({"kind": "refused", "number": Refusal::PasswordNeeded.number()});
-    let early = border.bill(&flat, 100, false);
-    assert_eq!(border.post(PAYMENTS, &early).await.1["result"], needed);
-    done(&border.post(PAYMENTS, &border.bill(&flat, 300, true)).await);
-    assert_eq!(border.post(PAYMENTS, &early).await.1["result"], needed, "a payment id is decided once");
-    let next = border.bill(&flat, 100, false);
+    let early = peer.bill(&flat, 100, false);
+    assert_eq!(peer.post(PAYMENTS, &early).await.1["result"], needed);
+    assert_done(&peer.post(PAYMENTS, &peer.bill(&flat, 300, true)).await);
+    assert_eq!(peer.post(PAYMENTS, &early).await.1["result"], needed, "a payment id is decided once");
+    let next = peer.bill(&flat, 100, false);
     for _ in 0..2 {
-        done(&border.post(PAYMENTS, &next).await);
+        assert_done(&peer.post(PAYMENTS, &next).await);
     }
-    assert_eq!(border.post(PAYMENTS, &border.bill(&other, 100, false)).await.1["result"], needed);
-    let mut nobodys = border.bill(&flat, 100, false);
-    nobodys["bill"] = json!({});
-    assert_eq!(border.post(PAYMENTS, &nobodys).await.1["result"], needed);
-    assert_eq!(border.balance(), 600);
+    assert_eq!(peer.post(PAYMENTS, &peer.bill(&other, 100, false)).await.1["result"], needed);
+    let mut anonymous = peer.bill(&flat, 100, false);
+    anonymous["bill"] = json!({});
+    assert_eq!(peer.post(PAYMENTS, &anonymous).await.1["result"], needed);
+    assert_eq!(peer.balance(), 600);
 }
 
-impl Border {
-    /// A payment that the subscriber is to be asked about.
+impl TestPeer {
+    /// Returns a payment that needs the subscriber's confirmation.
     fn to_confirm(&self, fen: i64, reserve: bool) -> Value {
         let mut body = self.payment(fen);
         body.as_object_mut().unwrap().remove("sealed_password");
@@ -379,148 +376,148 @@ impl Border {
         body
     }
 
-    /// The subscriber gives the code of the newest text back.
-    async fn says(&self, agreed: bool) {
+    /// Replies to the subscriber's latest confirmation request.
+    async fn confirm(&self, agreed: bool) {
         let code = self.trial.context.replica.read(|state| state.confirmations_of(local(1)).last().unwrap().code);
         self.trial.home.confirm(self.trial.request(), local(1), code, agreed).await.unwrap();
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_subscriber_of_ours_is_asked_once_however_often_the_other_province_asks() {
-    let border = Border::open().await;
-    let payment = border.to_confirm(300, false);
+async fn repeated_payment_requests_confirmation_once() {
+    let peer = TestPeer::open().await;
+    let payment = peer.to_confirm(300, false);
     let waits = json!({"kind": "fate", "fate": "unknown"});
-    assert_eq!(border.post(PAYMENTS, &payment).await.1["result"], waits);
-    let before = border.trial.commands();
+    assert_eq!(peer.post(PAYMENTS, &payment).await.1["result"], waits);
+    let before = peer.trial.commands();
     for _ in 0..3 {
-        assert_eq!(border.post(PAYMENTS, &payment).await.1["result"], waits);
+        assert_eq!(peer.post(PAYMENTS, &payment).await.1["result"], waits);
     }
-    assert_eq!(border.trial.commands(), before, "nothing is proposed for that");
-    border.says(true).await;
+    assert_eq!(peer.trial.commands(), before, "nothing is proposed for that");
+    peer.confirm(true).await;
     for _ in 0..2 {
-        done(&border.post(PAYMENTS, &payment).await);
+        assert_done(&peer.post(PAYMENTS, &payment).await);
     }
-    assert_eq!(border.balance(), 700);
-    let refused = border.to_confirm(300, false);
-    border.post(PAYMENTS, &refused).await;
-    border.says(false).await;
+    assert_eq!(peer.balance(), 700);
+    let refused = peer.to_confirm(300, false);
+    peer.post(PAYMENTS, &refused).await;
+    peer.confirm(false).await;
     let no = json!({"kind": "refused", "number": Refusal::ConfirmationRefused.number()});
-    assert_eq!(border.post(PAYMENTS, &refused).await.1["result"], no);
-    let held = border.to_confirm(300, true);
-    border.post(PAYMENTS, &held).await;
-    border.says(true).await;
-    assert_eq!(border.post(PAYMENTS, &held).await.1["result"], json!({"kind": "held"}));
-    assert_eq!(border.balance(), 400);
+    assert_eq!(peer.post(PAYMENTS, &refused).await.1["result"], no);
+    let held = peer.to_confirm(300, true);
+    peer.post(PAYMENTS, &held).await;
+    peer.confirm(true).await;
+    assert_eq!(peer.post(PAYMENTS, &held).await.1["result"], json!({"kind": "held"}));
+    assert_eq!(peer.balance(), 400);
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_is_asked_gives_no_password() {
-    let border = Border::open().await;
-    let sealed = border.payment(300)["sealed_password"].take();
+async fn confirmation_excludes_password_bill_and_code() {
+    let peer = TestPeer::open().await;
+    let sealed = peer.payment(300)["sealed_password"].take();
     for (field, value) in
         [("sealed_password", sealed), ("bill", json!({})), ("payment_code", json!("514401234567890124"))]
     {
-        let mut both = border.to_confirm(300, false);
+        let mut both = peer.to_confirm(300, false);
         both[field] = value;
-        let (status, answer) = border.post(PAYMENTS, &both).await;
-        assert_eq!((status, &answer["code"]), (400, &json!("conflicting_fields")), "{field}: {answer}");
+        let (status, result) = peer.post(PAYMENTS, &both).await;
+        assert_eq!((status, &result["code"]), (400, &json!("conflicting_fields")), "{field}: {result}");
     }
-    let mut nobody = border.to_confirm(300, false);
-    nobody["confirmation"]["merchant"] = json!("");
-    assert_eq!(border.post(PAYMENTS, &nobody).await.0, 400);
+    let mut invalid = peer.to_confirm(300, false);
+    invalid["confirmation"]["merchant"] = json!("");
+    assert_eq!(peer.post(PAYMENTS, &invalid).await.0, 400);
 }
 
 #[tokio::test(start_paused = true)]
 async fn seal_key_endpoint_returns_the_active_key() {
-    let border = Border::open().await;
-    let (status, _, response) = border.send("GET", SEAL_KEY, "").await;
-    let key = border.trial.context.seal.given_out().unwrap();
+    let peer = TestPeer::open().await;
+    let (status, _, response) = peer.send("GET", SEAL_KEY, "").await;
+    let key = peer.trial.context.seal.given_out().unwrap();
     assert_eq!((status, &response["result"]), (200, &json!(PeerResult::SealKey(key))));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_sealed_password_pays_once_and_for_its_own_payment_only() {
-    let border = Border::open().await;
-    let payment = border.payment(300);
+async fn encrypted_password_is_valid_only_for_its_payment() {
+    let peer = TestPeer::open().await;
+    let payment = peer.payment(300);
     for _ in 0..2 {
-        done(&border.post(PAYMENTS, &payment).await);
+        assert_done(&peer.post(PAYMENTS, &payment).await);
     }
-    assert_eq!(border.balance(), 700);
+    assert_eq!(peer.balance(), 700);
 
-    // Moved to another payment, to another amount, sealed for somebody else, or for another province.
-    let mut moved = border.payment(300);
+    // The password is bound to another payment, amount, subscriber or province.
+    let mut moved = peer.payment(300);
     moved["sealed_password"] = payment["sealed_password"].clone();
-    let mut raised = border.payment(300);
+    let mut raised = peer.payment(300);
     raised["amount_fen"] = json!(301);
-    let stranger = border.payment_with(300, RIGHT, |binding| binding.msisdn = local(2));
-    let elsewhere = border.payment_with(300, RIGHT, |binding| binding.home = sichuan());
-    for wrong in [moved, raised, stranger, elsewhere] {
-        let (status, answer) = border.post(PAYMENTS, &wrong).await;
-        assert_eq!((status, &answer["field"]), (400, &json!("sealed_password")), "{answer}");
+    let other_subscriber = peer.payment_with(300, RIGHT, |binding| binding.msisdn = local(2));
+    let elsewhere = peer.payment_with(300, RIGHT, |binding| binding.home = sichuan());
+    for wrong in [moved, raised, other_subscriber, elsewhere] {
+        let (status, result) = peer.post(PAYMENTS, &wrong).await;
+        assert_eq!((status, &result["field"]), (400, &json!("sealed_password")), "{result}");
     }
-    assert_eq!(border.balance(), 700);
-    let failures = border.trial.context.replica.read(|state| state.subscriber(local(1)).unwrap().credential.failures);
+    assert_eq!(peer.balance(), 700);
+    let failures = peer.trial.context.replica.read(|state| state.subscriber(local(1)).unwrap().credential.failures);
     assert_eq!(failures, 0, "none of them was an attempt");
 }
 
 #[tokio::test(start_paused = true)]
 async fn unknown_key_version_returns_503_not_done() {
-    let border = Border::open().await;
-    let mut payment = border.payment(300);
+    let peer = TestPeer::open().await;
+    let mut payment = peer.payment(300);
     payment["sealed_password"]["key_version"] = json!(9);
-    let (status, response, answer) = border.send("POST", PAYMENTS, payment.to_string()).await;
-    assert_eq!((status, &answer["code"]), (503, &json!("seal_key_unavailable")), "{answer}");
+    let (status, response, result) = peer.send("POST", PAYMENTS, payment.to_string()).await;
+    assert_eq!((status, &result["code"]), (503, &json!("seal_key_unavailable")), "{result}");
     assert_eq!(response.headers()[wire::NOT_DONE_HEADER], "1", "so that the next node is tried");
-    assert_eq!(border.balance(), 1_000);
+    assert_eq!(peer.balance(), 1_000);
 }
 
 #[tokio::test(start_paused = true)]
 async fn plaintext_password_is_rejected() {
-    let border = Border::open().await;
-    let mut payment = border.payment(300);
+    let peer = TestPeer::open().await;
+    let mut payment = peer.payment(300);
     payment.as_object_mut().unwrap().remove("sealed_password");
     payment["payment_password"] = json!(RIGHT);
-    let (status, response) = border.post(PAYMENTS, &payment).await;
+    let (status, response) = peer.post(PAYMENTS, &payment).await;
     assert_eq!(
         (status, &response["code"], &response["field"]),
         (400, &json!("unknown_field"), &json!("payment_password"))
     );
-    assert_eq!(border.balance(), 1_000);
+    assert_eq!(peer.balance(), 1_000);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_province_speaks_for_itself_alone() {
-    let mut border = Border::open().await;
-    let door = border.router.clone();
-    let called_by = |province| door.clone().layer(axum::Extension(NodeName { province, number: 1 }));
-    border.router = called_by(51);
-    let payment = border.payment(300);
-    done(&border.post(PAYMENTS, &payment).await);
+async fn message_for_another_province_returns_403() {
+    let mut peer = TestPeer::open().await;
+    let router = peer.router.clone();
+    let called_by = |province| router.clone().layer(axum::Extension(NodeName { province, number: 1 }));
+    peer.router = called_by(51);
+    let payment = peer.payment(300);
+    assert_done(&peer.post(PAYMENTS, &payment).await);
     let (order, msisdn) = (&payment["order_id"], local(1).to_string());
-    let mut as_itself = border.payment(100);
+    let mut as_itself = peer.payment(100);
     as_itself["serving"] = json!("11");
     let transfer =
-        json!({"transfer_id": border.id('T'), "payer": "13300000001", "payee": msisdn, "amount_fen": 9, "epoch": 1});
+        json!({"transfer_id": peer.id('T'), "payer": "13300000001", "payee": msisdn, "amount_fen": 9, "epoch": 1});
     let award = json!({
         "award_id": AwardId::issue(LogTime(1_790_000_000_000), sichuan(), 1).to_string(), "order_id": order,
         "msisdn": msisdn, "amount_fen": 9, "account_kind": "virtual", "epoch": 1,
     });
-    border.router = called_by(11);
+    peer.router = called_by(11);
     for (method, path, body) in [
-        ("POST", PAYMENTS, border.payment(100)),
+        ("POST", PAYMENTS, peer.payment(100)),
         ("POST", PAYMENTS, as_itself),
         ("GET", PAYMENT, Value::Null),
         ("POST", CAPTURE, json!({"serving": "51"})),
-        ("POST", REVERSAL, json!({"reversal_id": border.id('V'), "order_id": order, "serving": "51"})),
-        ("POST", REFUNDS, json!({"refund_id": border.id('R'), "amount_fen": 100, "serving": "51"})),
+        ("POST", REVERSAL, json!({"reversal_id": peer.id('V'), "order_id": order, "serving": "51"})),
+        ("POST", REFUNDS, json!({"refund_id": peer.id('R'), "amount_fen": 100, "serving": "51"})),
         ("POST", TRANSFERS, transfer),
         ("POST", AWARDS, award),
         ("POST", CODES, json!({"payment_code": "514400000000000000", "serving": "51"})),
     ] {
         let path = path.replace("{id}", payment["payment_id"].as_str().unwrap());
-        let (status, _, problem) = border.send(method, &path, body.to_string()).await;
+        let (status, _, problem) = peer.send(method, &path, body.to_string()).await;
         assert_eq!((status, &problem["code"]), (403, &json!("not_your_province")), "{path}: {problem}");
     }
-    assert_eq!(border.balance(), 700);
+    assert_eq!(peer.balance(), 700);
 }

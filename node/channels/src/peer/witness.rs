@@ -1,4 +1,4 @@
-//! `POST /peer/v1/audit-checkpoints`: this province as the witness of another's audit log.
+//! `POST /peer/v1/audit-checkpoints`: this province witnesses another province's audit log.
 
 use axum::Json;
 use axum::extract::State;
@@ -12,21 +12,23 @@ use mpss_domain::{Outcome, Refusal, Verb};
 use mpss_http::{EdgeCode, Problem};
 use mpss_secrets::checkpoint::{AuditKey, Head};
 
-use super::{Answer, Message, PeerDoor};
+use super::{HandlerResult, Message, PeerState};
 
-pub(super) async fn cosign(State(PeerDoor { context, .. }): State<PeerDoor>, message: Message) -> Answer {
-    let ask: WitnessMessage = message.read()?;
-    let wrong = |field| Problem::edge(EdgeCode::InvalidValue).blaming(field);
-    let (head, _) = Head::of_note(&ask.checkpoint).ok_or_else(|| wrong("checkpoint"))?;
-    let leaves = ask.leaves.iter().map(FromHex::from_hex).collect::<Result<_, _>>().map_err(|_| wrong("leaves"))?;
-    // The certificate is the proof, so nothing is witnessed in the clear; and the own key signs no own head this way.
+pub(super) async fn cosign(State(PeerState { context, .. }): State<PeerState>, message: Message) -> HandlerResult {
+    let request: WitnessMessage = message.read()?;
+    let invalid = |field| Problem::edge(EdgeCode::InvalidValue).blaming(field);
+    let (head, _) = Head::of_note(&request.checkpoint).ok_or_else(|| invalid("checkpoint"))?;
+    let leaves =
+        request.leaves.iter().map(FromHex::from_hex).collect::<Result<_, _>>().map_err(|_| invalid("leaves"))?;
+    // Witnessing requires a client certificate, and a province never witnesses its own log.
     if message.caller.who != Who::Province(Some(head.province)) || head.province == context.province {
         return Err(EdgeCode::NotYourProvince.into());
     }
     let key = AuditKey::of(&context.settings)
         .ok_or_else(|| Problem::detailed(EdgeCode::Unavailable, "audit.key is not set"))?;
-    let verb = WitnessTree { province: head.province, after: ask.after, leaves, head: (head.size, head.root) };
-    let reply = context.propose(&CallerRequest::without_id(message.caller), Verb::WitnessTree(Box::new(verb))).await?;
+    let command = WitnessTree { province: head.province, after: request.after, leaves, head: (head.size, head.root) };
+    let reply =
+        context.propose(&CallerRequest::without_id(message.caller), Verb::WitnessTree(Box::new(command))).await?;
     if reply.outcome == Outcome::Refused(Refusal::AnotherHistory) {
         metrics::counter!("mpss_audit_histories_refused_total", "of" => head.province.to_string()).increment(1);
         tracing::error!(alarm = "audit_not_witnessed", of = %head.province, head.size, "a province shows another audit log");

@@ -1,86 +1,88 @@
-//! The whole way: the subscriber is asked by text, says yes or no, and the SP hears it.
+//! End-to-end tests: the subscriber confirms or rejects a purchase, and the SP gets the result.
 
 use mpss_domain::{OrderStatus, Outcome};
 
 use super::*;
 
-impl Shop {
-    /// What the newest text asks the subscriber for, once there is one that asks for a word about `open` purchases.
-    async fn says(&self, open: usize, agreed: bool) -> OrderId {
-        let asked = |state: &mpss_domain::State| {
+impl Fixture {
+    /// Waits until `open` confirmations are pending, replies to the newest, and returns its order.
+    async fn confirm(&self, open: usize, agreed: bool) -> OrderId {
+        let pending_code = |state: &mpss_domain::State| {
             let all: Vec<u32> = state.confirmations_of(local(1)).map(|row| row.code).collect();
             (all.len() == open).then(|| *all.last().unwrap())
         };
-        let code = self.trial.until("the subscriber is asked", asked).await;
+        let code = self.trial.until("confirmation requested", pending_code).await;
         let reply = self.trial.home.confirm(self.trial.request(), local(1), code, agreed).await.unwrap();
-        let Outcome::ConfirmationReply(word) = reply.outcome else { panic!("{reply:?}") };
-        word.order
+        let Outcome::ConfirmationReply(confirmation) = reply.outcome else { panic!("{reply:?}") };
+        confirmation.order
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_charge_waits_for_the_subscribers_word() {
-    let shop = Shop::open_served(|_| {}).await;
-    let charge = format!("<amount>2</amount>{}", shop.code());
-    let (told, order) = futures::join!(shop.charges("R1", &charge), shop.says(1, true));
-    told.done("chargeAmount", &Names::served(Family::ParlayX).local(Interface::AmountCharging));
-    assert_eq!(shop.balance(), Money::yuan(48));
-    assert_eq!(shop.trial.order(order).quantity, 2);
-    let (told, _) = futures::join!(shop.charges("R2", &charge), shop.says(1, false));
-    assert_eq!(told.fault_line(), "SVC0270");
-    assert_eq!(shop.charges("R2", &charge).await.fault_line(), "SVC0270", "for good");
-    assert_eq!(shop.balance(), Money::yuan(48));
-    // What is reversed afterwards was charged nevertheless: the same request, the same answer.
+async fn charge_waits_for_the_subscribers_confirmation() {
+    let fixture = Fixture::open_served(|_| {}).await;
+    let charge = format!("<amount>2</amount>{}", fixture.code());
+    let (response, order) = futures::join!(fixture.charges("R1", &charge), fixture.confirm(1, true));
+    response.success("chargeAmount", &Names::served(Family::ParlayX).local(Interface::AmountCharging));
+    assert_eq!(fixture.balance(), Money::yuan(48));
+    assert_eq!(fixture.trial.order(order).quantity, 2);
+    let (response, _) = futures::join!(fixture.charges("R2", &charge), fixture.confirm(1, false));
+    assert_eq!(response.fault_line(), "SVC0270");
+    assert_eq!(fixture.charges("R2", &charge).await.fault_line(), "SVC0270", "the refusal is final");
+    assert_eq!(fixture.balance(), Money::yuan(48));
+    // A later reversal does not change the response to a repeated request.
     let reason = mpss_domain::orders::ReversalReason::Requested;
-    shop.trial.serving.reverse_order(shop.trial.request(), order, reason, "a test".into()).await.unwrap();
-    assert_eq!(shop.balance(), Money::yuan(50));
-    assert_eq!(shop.charges("R1", &charge).await.status, 200);
-    assert_eq!(shop.balance(), Money::yuan(50));
+    fixture.trial.serving.reverse_order(fixture.trial.request(), order, reason, "a test".into()).await.unwrap();
+    assert_eq!(fixture.balance(), Money::yuan(50));
+    assert_eq!(fixture.charges("R1", &charge).await.status, 200);
+    assert_eq!(fixture.balance(), Money::yuan(50));
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_nobody_says_a_word_about_is_unknown_until_it_is_said() {
-    let shop = Shop::open_served(|settings| settings.isag.patience_ms = 100).await;
-    assert!(shop.charges("R1", &shop.code()).await.fault_line().starts_with("SVC0001 outcome_unknown"));
-    shop.says(1, true).await;
-    shop.charges("R1", &shop.code())
+async fn unconfirmed_charge_is_unknown_until_confirmed() {
+    let fixture = Fixture::open_served(|settings| settings.isag.patience_ms = 100).await;
+    assert!(fixture.charges("R1", &fixture.code()).await.fault_line().starts_with("SVC0001 outcome_unknown"));
+    fixture.confirm(1, true).await;
+    fixture
+        .charges("R1", &fixture.code())
         .await
-        .done("chargeAmount", &Names::served(Family::ParlayX).local(Interface::AmountCharging));
-    assert_eq!(shop.balance(), Money::yuan(49), "asked once, paid once");
+        .success("chargeAmount", &Names::served(Family::ParlayX).local(Interface::AmountCharging));
+    assert_eq!(fixture.balance(), Money::yuan(49), "paid once");
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_reserved_is_taken_in_part_or_let_go() {
-    const HERE: Interface = Interface::ReserveAmountCharging;
-    let shop = Shop::open_served(|_| {}).await;
-    let names = Names::served(Family::ParlayX).local(HERE);
+async fn reservation_is_partly_captured_or_released() {
+    const INTERFACE: Interface = Interface::ReserveAmountCharging;
+    let fixture = Fixture::open_served(|_| {}).await;
+    let names = Names::served(Family::ParlayX).local(INTERFACE);
     let user = format!("<endUserIdentifier>{}</endUserIdentifier>", local(1));
-    let parts = format!("{user}<charge><amount>3</amount>{}</charge>", shop.code());
+    let parts = format!("{user}<charge><amount>3</amount>{}</charge>", fixture.code());
     let mut reserved = Vec::new();
     for _ in 0..2 {
-        let (told, order) = futures::join!(shop.asks(HERE, "reserveAmount", &parts), shop.says(1, true));
-        let done = told.done("reserveAmount", &names);
-        assert_eq!(done.child("result").unwrap().word(), Some(order.to_string().as_str()));
+        let (response, order) =
+            futures::join!(fixture.call(INTERFACE, "reserveAmount", &parts), fixture.confirm(1, true));
+        let success = response.success("reserveAmount", &names);
+        assert_eq!(success.child("result").unwrap().word(), Some(order.to_string().as_str()));
         reserved.push(order);
     }
-    assert_eq!(shop.balance(), Money::yuan(44), "set aside");
+    assert_eq!(fixture.balance(), Money::yuan(44), "set aside");
     let id = |order: OrderId| format!("<reservationIdentifier>{order}</reservationIdentifier>");
     let part = format!("{}<charge><amount>1</amount></charge><referenceCode>C1</referenceCode>", id(reserved[0]));
     for _ in 0..2 {
-        shop.asks(HERE, "chargeReservation", &part).await.done("chargeReservation", &names);
-        assert_eq!(shop.balance(), Money::yuan(46), "one piece is taken, once; two are free");
+        fixture.call(INTERFACE, "chargeReservation", &part).await.success("chargeReservation", &names);
+        assert_eq!(fixture.balance(), Money::yuan(46), "one unit is captured, once; two are released");
     }
     for _ in 0..2 {
-        shop.asks(HERE, "releaseReservation", &id(reserved[1])).await.done("releaseReservation", &names);
-        assert_eq!(shop.balance(), Money::yuan(49));
+        fixture.call(INTERFACE, "releaseReservation", &id(reserved[1])).await.success("releaseReservation", &names);
+        assert_eq!(fixture.balance(), Money::yuan(49));
     }
-    assert_eq!(shop.trial.order(reserved[1]).status, OrderStatus::Reversed);
+    assert_eq!(fixture.trial.order(reserved[1]).status, OrderStatus::Reversed);
     let more = format!("{}<charge><amount>2</amount></charge><referenceCode>C2</referenceCode>", id(reserved[0]));
     assert_eq!(
-        shop.asks(HERE, "chargeReservation", &more).await.fault_line(),
+        fixture.call(INTERFACE, "chargeReservation", &more).await.fault_line(),
         "POL0001 wrong_order_status",
         "it was charged"
     );
     let whole = format!("{}<charge/><referenceCode>C3</referenceCode>", id(reserved[1]));
-    assert_eq!(shop.asks(HERE, "chargeReservation", &whole).await.fault_line(), "SVC0270", "it was let go");
+    assert_eq!(fixture.call(INTERFACE, "chargeReservation", &whole).await.fault_line(), "SVC0270", "it was released");
 }

@@ -1,4 +1,4 @@
-//! Hostile and broken messages: refused, and nothing moves.
+//! Hostile and corrupt messages are rejected without any effect.
 
 use super::*;
 
@@ -7,9 +7,9 @@ fn envelope(body: &str) -> String {
 }
 
 #[tokio::test(start_paused = true)]
-async fn messages_that_mean_harm_are_refused_without_any() {
-    let shop = Shop::open_with(|settings| settings.isag_texts.url = "http://127.0.0.1:1/".into()).await;
-    let before = shop.trial.commands();
+async fn hostile_messages_are_rejected_without_effect() {
+    let fixture = Fixture::open_with(|settings| settings.isag_texts.url = "http://127.0.0.1:1/".into()).await;
+    let before = fixture.trial.commands();
     let laughs: String =
         (1..10).map(|k| format!("<!ENTITY l{k} \"{}\">", format!("&l{};", k - 1).repeat(10))).collect();
     let messages: Vec<(Vec<u8>, &str)> = vec![
@@ -32,10 +32,11 @@ async fn messages_that_mean_harm_are_refused_without_any() {
     for (message, code) in messages {
         let shown = String::from_utf8_lossy(&message[..message.len().min(60)]).into_owned();
         for interface in Interface::ALL {
-            assert_eq!(shop.send(interface.name(), message.clone()).await.fault().0, code, "{shown}");
+            assert_eq!(fixture.send(interface.name(), message.clone()).await.fault().0, code, "{shown}");
         }
     }
-    let known = message(Names::served(Family::ParlayX), Interface::AmountCharging, "chargeAmount", &shop.header(), "");
+    let known =
+        message(Names::served(Family::ParlayX), Interface::AmountCharging, "chargeAmount", &fixture.header(), "");
     for (media, code) in [
         ("text/xml; charset=gb18030", "soapenv:Client"),
         ("text/xml; charset=utf-16", "soapenv:Client"),
@@ -44,33 +45,34 @@ async fn messages_that_mean_harm_are_refused_without_any() {
         ("text/xml;charset=\"UTF-8\"", "SVC0004"),
     ] {
         let request = HttpRequest::post("/isag/services/AmountCharging").header("content-type", media);
-        let told = shop.ask(request.body(Body::from(known.clone())).unwrap()).await;
-        assert_eq!(told.fault().0, code, "{media}");
+        let response = fixture.send_request(request.body(Body::from(known.clone())).unwrap()).await;
+        assert_eq!(response.fault().0, code, "{media}");
     }
-    assert_eq!(shop.trial.commands(), before, "nothing moved");
-    assert!(shop.subscriber.asked.lock().is_empty());
-    assert_eq!(shop.in_flight.count(), 0);
+    assert_eq!(fixture.trial.commands(), before, "nothing moved");
+    assert!(fixture.subscriber.started.lock().is_empty());
+    assert_eq!(fixture.in_flight.count(), 0);
 }
 
 #[tokio::test(start_paused = true)]
-async fn messages_that_were_damaged_panic_nowhere() {
-    let shop = Shop::open().await;
+async fn corrupt_messages_never_panic() {
+    let fixture = Fixture::open().await;
     let parts = parts("R1", "<amount>1</amount>");
-    let whole = message(Names::served(Family::Ctcc), Interface::AmountCharging, "chargeAmount", &shop.header(), &parts);
+    let whole =
+        message(Names::served(Family::Ctcc), Interface::AmountCharging, "chargeAmount", &fixture.header(), &parts);
     assert!(super::super::fuzz::understands(whole.as_bytes()));
-    let random = shop.trial.context.seams.random.fork("damage");
+    let random = fixture.trial.context.seams.random.fork("damage");
     let mut draws = [0_u8; 4_000];
     random.fill(&mut draws);
-    let mut refused = 0;
+    let mut rejected = 0;
     for draw in draws.chunks_exact(4) {
         let mut bytes = whole.clone().into_bytes();
-        let place = usize::from(u16::from_be_bytes([draw[0], draw[1]])) % bytes.len();
+        let offset = usize::from(u16::from_be_bytes([draw[0], draw[1]])) % bytes.len();
         match draw[3] % 3 {
-            0 => bytes[place] = draw[2],
-            1 => bytes.truncate(place),
-            _ => bytes.insert(place, draw[2]),
+            0 => bytes[offset] = draw[2],
+            1 => bytes.truncate(offset),
+            _ => bytes.insert(offset, draw[2]),
         }
-        refused += u32::from(!super::super::fuzz::understands(&bytes));
+        rejected += u32::from(!super::super::fuzz::understands(&bytes));
     }
-    assert!(refused > 300, "{refused}");
+    assert!(rejected > 300, "{rejected}");
 }

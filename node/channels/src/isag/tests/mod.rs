@@ -1,4 +1,4 @@
-//! The door against a real replica, message by message. Subscribers are played: what they would say, a test sets.
+//! Tests of the ISAG router against a real replica, with scripted subscribers.
 
 #![allow(clippy::unwrap_used, reason = "tests")]
 
@@ -26,8 +26,8 @@ use parking_lot::Mutex;
 use tower::ServiceExt;
 use zeroize::Zeroizing;
 
-use super::purchases::{Purchases, Standing};
-use super::{router, router_over};
+use super::purchases::{PurchaseStatus, Purchases};
+use super::{router, router_with};
 
 mod charges;
 mod consent;
@@ -41,67 +41,67 @@ mod sms_notification;
 const NUMBER: &str = "35100123";
 const SECRET: &str = "secret";
 
-/// The door of a province of one replica, with one SP and one product of two yuan.
-struct Shop {
+/// The ISAG router of a one-replica province with one SP and one product.
+struct Fixture {
     trial: Trial,
     router: Router,
     in_flight: InFlight,
-    subscriber: Arc<Played>,
+    subscriber: Arc<FakePurchases>,
     account: AccountId,
     product: ProductId,
     next: Mutex<u64>,
 }
 
-/// A subscriber as a test sets one, over the real serving side.
-struct Played {
+/// [`Purchases`] with a scripted subscriber, on top of the real serving side.
+struct FakePurchases {
     serving: Serving,
-    says: Mutex<Says>,
-    /// Charges asked for, with their requests.
-    asked: Mutex<Vec<(RequestId, AskCharge)>>,
+    behavior: Mutex<Behavior>,
+    /// The charges that were started, with their request ids.
+    started: Mutex<Vec<(RequestId, AskCharge)>>,
     /// Reservations captured or released.
     ended: Mutex<Vec<(RequestId, OrderId, Option<u32>)>>,
-    /// The result that both end with.
+    /// The result of every capture and release.
     ends: Mutex<Result<(), Refusal>>,
 }
 
 #[derive(Clone)]
-enum Says {
+enum Behavior {
     Yes,
     No(Refusal),
-    /// Nothing, and the patience is over.
+    /// No reply before the timeout.
     Nothing,
-    /// Nothing, for ever.
+    /// No reply and no timeout.
     Never,
-    /// The purchase is not even begun.
-    Begun(RequestError),
+    /// Starting the purchase fails.
+    StartFails(RequestError),
 }
 
-impl Purchases for Played {
-    fn begin(&self, request: CallerRequest, asked: AskCharge) -> BoxFuture<'_, Result<Reply, RequestError>> {
-        self.asked.lock().push((named(&request), asked.clone()));
+impl Purchases for FakePurchases {
+    fn begin(&self, request: CallerRequest, charge: AskCharge) -> BoxFuture<'_, Result<Reply, RequestError>> {
+        self.started.lock().push((id_of(&request), charge.clone()));
         Box::pin(async move {
-            if let Says::Begun(not_done) = self.says.lock().clone() {
-                return Err(not_done);
+            if let Behavior::StartFails(error) = self.behavior.lock().clone() {
+                return Err(error);
             }
-            let mut place = purchase(asked.msisdn, asked.product, RIGHT);
-            place.quantity = asked.quantity;
-            self.serving.place_order(request, place).await
+            let mut order = purchase(charge.msisdn, charge.product, RIGHT);
+            order.quantity = charge.quantity;
+            self.serving.place_order(request, order).await
         })
     }
 
-    fn decided(&self, _: OrderId, _: Duration) -> BoxFuture<'_, Standing> {
+    fn decided(&self, _: OrderId, _: Duration) -> BoxFuture<'_, PurchaseStatus> {
         Box::pin(async move {
-            let says = self.says.lock().clone();
-            match says {
-                Says::Yes => Standing::Agreed,
-                Says::No(refusal) => Standing::Refused(refusal),
-                Says::Nothing | Says::Begun(_) => Standing::Open,
-                Says::Never => std::future::pending().await,
+            let behavior = self.behavior.lock().clone();
+            match behavior {
+                Behavior::Yes => PurchaseStatus::Agreed,
+                Behavior::No(refusal) => PurchaseStatus::Refused(refusal),
+                Behavior::Nothing | Behavior::StartFails(_) => PurchaseStatus::Open,
+                Behavior::Never => std::future::pending().await,
             }
         })
     }
 
-    fn take(
+    fn capture(
         &self,
         request: CallerRequest,
         order: OrderId,
@@ -110,37 +110,37 @@ impl Purchases for Played {
         self.end(request, order, Some(quantity))
     }
 
-    fn let_go(&self, request: CallerRequest, order: OrderId) -> BoxFuture<'_, Result<Reply, RequestError>> {
+    fn release(&self, request: CallerRequest, order: OrderId) -> BoxFuture<'_, Result<Reply, RequestError>> {
         self.end(request, order, None)
     }
 }
 
-/// The id of a request, which an SP always gives.
-fn named(request: &CallerRequest) -> RequestId {
+/// Returns the id of a request.
+fn id_of(request: &CallerRequest) -> RequestId {
     request.id.expect("an SP's request has an id")
 }
 
-impl Played {
+impl FakePurchases {
     fn end(
         &self,
         request: CallerRequest,
         order: OrderId,
         quantity: Option<u32>,
     ) -> BoxFuture<'_, Result<Reply, RequestError>> {
-        self.ended.lock().push((named(&request), order, quantity));
+        self.ended.lock().push((id_of(&request), order, quantity));
         let ends = *self.ends.lock();
         let reply = Reply { outcome: mpss_domain::Outcome::Order(order), index: 1, replayed: false };
         Box::pin(std::future::ready(ends.map(|()| reply).map_err(RequestError::refused)))
     }
 
-    fn says(&self, what: Says) {
-        *self.says.lock() = what;
+    fn set_behavior(&self, behavior: Behavior) {
+        *self.behavior.lock() = behavior;
     }
 }
 
-/// Two SPs, of which the second has nothing to sell.
-struct Two(SpId);
-impl IsagSps for Two {
+/// Two SPs; the second has no products.
+struct TwoSps(SpId);
+impl IsagSps for TwoSps {
     fn numbered(&self, number: &str) -> Option<IsagSp> {
         use mpss_domain::base::ids::IssuedId;
         let sp = match number {
@@ -157,23 +157,23 @@ impl IsagSps for Two {
     }
 }
 
-/// A response: status and body.
+/// An HTTP response.
 #[derive(Debug)]
-struct Told {
+struct SoapResponse {
     status: StatusCode,
     headers: HeaderMap,
     text: String,
 }
 
-impl Told {
+impl SoapResponse {
     #[track_caller]
     fn body(&self) -> Element {
         Envelope::read(self.text.as_bytes()).unwrap_or_else(|error| panic!("{error}: {}", self.text)).body
     }
 
-    /// The empty element that says that it was done, in these names.
+    /// Asserts that this is the success response of `operation` in `namespace`, and returns its body.
     #[track_caller]
-    fn done(&self, operation: &str, namespace: &str) -> Element {
+    fn success(&self, operation: &str, namespace: &str) -> Element {
         assert_eq!(self.status, 200, "{}", self.text);
         assert_eq!(self.headers["content-type"], "text/xml; charset=utf-8");
         let body = self.body();
@@ -181,7 +181,7 @@ impl Told {
         self.body()
     }
 
-    /// The code of the fault, and what its text names.
+    /// Asserts that this is a fault, and returns its code and variables.
     #[track_caller]
     fn fault(&self) -> (String, Vec<String>) {
         assert_eq!(self.status, 500, "{}", self.text);
@@ -197,7 +197,7 @@ impl Told {
         (code, variables)
     }
 
-    /// The same in one line.
+    /// Returns the fault's code and variables, separated by spaces.
     #[track_caller]
     fn fault_line(&self) -> String {
         let (code, variables) = self.fault();
@@ -205,45 +205,44 @@ impl Told {
     }
 }
 
-impl Shop {
+impl Fixture {
     async fn open() -> Self {
         Self::open_with(|_| {}).await
     }
 
-    /// The door as a node has it: the subscriber is really asked.
+    /// Uses the production router, which really requests the subscriber's confirmation.
     async fn open_served(change: impl FnOnce(&mut Settings)) -> Self {
-        let mut shop = Self::open_with(|_| {}).await;
-        let mut context = shop.trial.context.clone();
+        let mut fixture = Self::open_with(|_| {}).await;
+        let mut context = fixture.trial.context.clone();
         let mut settings = (*context.settings).clone();
         change(&mut settings);
         context.settings = Arc::new(settings);
-        let sp = shop.trial.context.replica.read(|state| state.product(shop.product).unwrap().terms().sp);
-        (shop.router, shop.in_flight) = router(context, shop.trial.serving.clone(), Arc::new(Two(sp)));
-        shop
+        let sp = fixture.trial.context.replica.read(|state| state.product(fixture.product).unwrap().terms().sp);
+        (fixture.router, fixture.in_flight) = router(context, fixture.trial.serving.clone(), Arc::new(TwoSps(sp)));
+        fixture
     }
 
     async fn open_with(change: impl FnOnce(&mut Settings)) -> Self {
         let trial = Trial::start().await;
         let account = trial.open(local(1), Money::yuan(50)).await;
         let product = trial.product(Scope::Local).await;
-        // The group is raised to the newest version with what is written to its log.
         let sp = trial.context.replica.read(|state| state.product(product).unwrap().terms().sp);
         let mut context = trial.context.clone();
         let mut settings = (*context.settings).clone();
         change(&mut settings);
         context.settings = Arc::new(settings);
-        let subscriber = Arc::new(Played {
+        let subscriber = Arc::new(FakePurchases {
             serving: trial.serving.clone(),
-            says: Mutex::new(Says::Yes),
-            asked: Mutex::default(),
+            behavior: Mutex::new(Behavior::Yes),
+            started: Mutex::default(),
             ended: Mutex::default(),
             ends: Mutex::new(Ok(())),
         });
-        let (router, in_flight) = router_over(context, trial.serving.clone(), Arc::new(Two(sp)), subscriber.clone());
+        let (router, in_flight) = router_with(context, trial.serving.clone(), Arc::new(TwoSps(sp)), subscriber.clone());
         Self { trial, router, in_flight, subscriber, account, product, next: Mutex::new(0) }
     }
 
-    /// A header that is good now, and was never used before.
+    /// Returns a valid header that has not been used before.
     fn header(&self) -> String {
         self.header_of(NUMBER, "")
     }
@@ -251,7 +250,7 @@ impl Shop {
     fn header_of(&self, number: &str, more: &str) -> String {
         let mut next = self.next.lock();
         *next += 1;
-        // One of the last seconds; with the transaction number no two headers are the same.
+        // The transaction id makes each header unique.
         let stamp = stamp(self.trial.context.seams.clock.wall_ms());
         let transaction = if more.contains("transactionId") {
             String::new()
@@ -265,31 +264,31 @@ impl Shop {
         )
     }
 
-    async fn send(&self, interface: &str, message: impl Into<Vec<u8>>) -> Told {
+    async fn send(&self, interface: &str, message: impl Into<Vec<u8>>) -> SoapResponse {
         let request = HttpRequest::builder()
             .method("POST")
             .uri(format!("/isag/services/{interface}"))
             .header("content-type", "text/xml; charset=utf-8")
             .header("soapaction", "\"\"");
-        self.ask(request.body(Body::from(message.into())).unwrap()).await
+        self.send_request(request.body(Body::from(message.into())).unwrap()).await
     }
 
-    async fn ask(&self, request: HttpRequest<Body>) -> Told {
+    async fn send_request(&self, request: HttpRequest<Body>) -> SoapResponse {
         let response = self.router.clone().oneshot(request).await.unwrap();
         let (parts, body) = response.into_parts();
         let bytes = body.collect().await.unwrap().to_bytes();
-        Told { status: parts.status, headers: parts.headers, text: String::from_utf8(bytes.to_vec()).unwrap() }
+        SoapResponse { status: parts.status, headers: parts.headers, text: String::from_utf8(bytes.to_vec()).unwrap() }
     }
 
-    /// Asks for an operation in the names that the WSDL has.
-    async fn asks(&self, interface: Interface, operation: &str, parts: &str) -> Told {
+    /// Calls an operation in the default namespaces.
+    async fn call(&self, interface: Interface, operation: &str, parts: &str) -> SoapResponse {
         let message = message(Names::served(Family::ParlayX), interface, operation, &self.header(), parts);
         self.send(interface.name(), message).await
     }
 
     /// Charges the first subscriber.
-    async fn charges(&self, reference: &str, charge: &str) -> Told {
-        self.asks(Interface::AmountCharging, "chargeAmount", &parts(reference, charge)).await
+    async fn charges(&self, reference: &str, charge: &str) -> SoapResponse {
+        self.call(Interface::AmountCharging, "chargeAmount", &parts(reference, charge)).await
     }
 
     fn code(&self) -> String {
@@ -317,7 +316,7 @@ fn message(names: Names, interface: Interface, operation: &str, header: &str, pa
     )
 }
 
-/// Month to second in China.
+/// Formats a time as `MMDDHHMMSS` in China Standard Time.
 fn stamp(wall_ms: u64) -> String {
     LogTime(wall_ms).month_to_second_in_china().iter().map(|part| format!("{part:02}")).collect()
 }

@@ -1,13 +1,13 @@
-//! Notes beside messages, and the doors of the close.
+//! Tests of accounting headers and of the day-end close endpoints.
 
 use mpss_core::accounting::close::ASKING_HEADER;
 use mpss_core::accounting::journal;
 
 use super::*;
 
-impl Border {
-    /// A request of a province that TLS has proved, with one more header.
-    async fn proved(&self, province: u8, target: (&str, &str), header: (&str, &str), body: &Value) -> (u16, Value) {
+impl TestPeer {
+    /// Sends a request with the client certificate of `province` and one extra header.
+    async fn send_as(&self, province: u8, target: (&str, &str), header: (&str, &str), body: &Value) -> (u16, Value) {
         let request = Request::builder().method(target.0).uri(target.1).header(header.0, header.1);
         let request = request.extension(NodeName { province, number: 1 }).body(Body::from(body.to_string()));
         let (parts, body) = self.router.clone().oneshot(request.unwrap()).await.unwrap().into_parts();
@@ -16,17 +16,17 @@ impl Border {
 }
 
 #[tokio::test(start_paused = true)]
-async fn home_keeps_the_goods_names_its_days_and_shows_each_province_its_own_lines() {
-    let border = Border::open().await;
-    let day = border.trial.context.replica.read(mpss_domain::State::open_day);
-    let (sp, payments) = (border.id('S'), [border.payment(100), border.payment(200)]);
-    let goods = format!("{sp};{};2;lottery;app", border.id('G'));
+async fn home_records_products_and_days_and_shows_each_province_its_own_entries() {
+    let peer = TestPeer::open().await;
+    let day = peer.trial.context.replica.read(mpss_domain::State::open_day);
+    let (sp, payments) = (peer.id('S'), [peer.payment(100), peer.payment(200)]);
+    let goods = format!("{sp};{};2;lottery;app", peer.id('G'));
     let pay =
-        async |payment, goods| border.proved(51, ("POST", PAYMENTS), (notes::GOODS_HEADER, goods), payment).await.1;
+        async |payment, goods| peer.send_as(51, ("POST", PAYMENTS), (notes::GOODS_HEADER, goods), payment).await.1;
     assert_eq!(pay(&payments[0], &goods).await["clearing_day"], day.to_string());
     assert_eq!(pay(&payments[1], "no;goods").await["result"]["kind"], "done");
-    let last = border.trial.context.replica.read(mpss_domain::State::last_cdr);
-    let sellers = journal::read(&border.trial.context, move |history| {
+    let last = peer.trial.context.replica.read(mpss_domain::State::last_cdr);
+    let sellers = journal::read(&peer.trial.context, move |history| {
         let mut sellers = Vec::new();
         journal::each_cdr(history, last - 1..=last, |_, cdr| {
             sellers.push(cdr.goods.map(|goods| goods.sp.to_string()))
@@ -36,23 +36,23 @@ async fn home_keeps_the_goods_names_its_days_and_shows_each_province_its_own_lin
     assert_eq!(sellers.await.unwrap(), [Some(sp), None]);
 
     let clearing = format!("/peer/v1/clearing/{day}");
-    let ask = async |proved, claimed, path| {
-        border.proved(proved, ("GET", path), (ASKING_HEADER, claimed), &Value::Null).await
+    let get = async |province, claimed, path| {
+        peer.send_as(province, ("GET", path), (ASKING_HEADER, claimed), &Value::Null).await
     };
-    assert_eq!(ask(51, "51", &clearing).await.1["code"], "day_open");
-    border.trial.later(86_400_000).await;
-    assert_eq!(pay(&payments[0], &goods).await["clearing_day"], day.to_string(), "asked again after midnight");
+    assert_eq!(get(51, "51", &clearing).await.1["code"], "day_open");
+    peer.trial.later(86_400_000).await;
+    assert_eq!(pay(&payments[0], &goods).await["clearing_day"], day.to_string(), "repeated after midnight");
     let id = payments[0]["payment_id"].as_str().unwrap();
-    let refund = json!({ "refund_id": border.id('R'), "amount_fen": 30, "serving": "51" });
-    let (_, refunded) = border.post(&format!("{PAYMENTS}/{id}/refunds"), &refund).await;
+    let refund = json!({ "refund_id": peer.id('R'), "amount_fen": 30, "serving": "51" });
+    let (_, refunded) = peer.post(&format!("{PAYMENTS}/{id}/refunds"), &refund).await;
     assert_eq!([&refunded["purchase_day"], &refunded["clearing_day"]], [&day.to_string(), &day.next().to_string()]);
 
-    let (_, digests) = ask(51, "51", &clearing).await;
+    let (_, digests) = get(51, "51", &clearing).await;
     assert_eq!((&digests["total"]["sum_fen"], digests["buckets"].as_array().unwrap().len()), (&json!(300), 256));
     let all = format!("{clearing}/buckets/{}", (0..256).map(|bucket| bucket.to_string()).collect::<Vec<_>>().join(","));
-    assert_eq!(ask(51, "51", &all).await.1["lines"][0], format!("purchase|{id}|100"));
-    assert_eq!(ask(11, "11", &all).await.1["lines"], json!([]));
-    assert_eq!(ask(11, "51", &all).await.0, 403);
+    assert_eq!(get(51, "51", &all).await.1["lines"][0], format!("purchase|{id}|100"));
+    assert_eq!(get(11, "11", &all).await.1["lines"], json!([]));
+    assert_eq!(get(11, "51", &all).await.0, 403);
     let report = format!("/peer/v1/position-reports/{day}");
-    assert_eq!((ask(51, "51", &report).await.0, ask(0, "00", &report).await.0), (403, 200));
+    assert_eq!((get(51, "51", &report).await.0, get(0, "00", &report).await.0), (403, 200));
 }
