@@ -1,64 +1,64 @@
-//! The table of acts: everything a caller can have done, with the roles that begin and approve it. Stopping something
-//! takes one person; starting it again, or moving money, takes two.
+//! Permission table (source §9.1.1): for each operation, the roles that may initiate it and, under maker-checker,
+//! approve it. Stopping something needs one user; restarting it or moving money needs two.
 //!
-//! `apply` asks this table, so a changed line of a command's act needs a new state version.
+//! `apply` reads this table, so changing the row of a command's permission needs a new state version.
 
 use super::Role::{self, *};
 use Outsider::*;
 
-/// A caller without a role.
+/// A type of caller that has no role.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Outsider {
-    /// No credential beyond the password or code in the request itself.
+    /// An unauthenticated caller; the request itself may carry a password or a code.
     Nobody,
-    /// A subscriber with a session, for their own rows.
+    /// A subscriber with a session, restricted to their own data.
     Subscriber,
     /// A channel (渠道) with its token.
     Channel,
-    /// A channel that takes cash.
+    /// A channel that accepts cash.
     Agent,
-    /// An SP, the bank, the UPP, the SMS centre or a voice gateway, by its signature.
+    /// An SP, the bank, the UPP, the SMSC or a voice gateway, authenticated by its signature.
     Partner,
-    /// A node of this province, by its certificate.
+    /// A node of this province, authenticated by its certificate.
     Replica,
 }
 
 impl Outsider {
-    /// The stable name.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         ["nobody", "subscriber", "channel", "agent", "partner", "replica"][self as usize]
     }
 }
 
-/// One line of the table.
+/// A row of the permission table.
 #[derive(Debug)]
 pub struct Rule {
-    /// Stable name of the act.
+    /// Stable name of the permission.
     pub name: &'static str,
-    /// Roles that begin it; [`Role::Sp`] for its own SP only.
+    /// Roles that may initiate the operation; [`Role::Sp`] only for the user's own SP.
     pub begins: &'static [Role],
-    /// Roles of the second person; empty when one person does it.
+    /// Roles that may approve the operation; empty if it needs no checker.
     pub approves: &'static [Role],
-    /// Callers without a role that may do it.
+    /// Caller types without a role that may perform the operation.
     pub outsiders: &'static [Outsider],
-    /// Its title in Chinese.
+    /// Title in Chinese.
     pub zh: &'static str,
-    /// Its title in English.
+    /// Title in English.
     pub en: &'static str,
 }
 
 macro_rules! acts {
     ($($act:ident $name:literal $begins:tt => $approves:tt $outsiders:tt $zh:literal $en:literal;)*) => {
-        /// Something a caller can have done.
+        /// A permission.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
         pub enum Act { $(#[doc = $en] $act,)* }
 
         impl Act {
-            /// Every act, in the order of the table.
+            /// All permissions, in table order.
             pub const ALL: &'static [Self] = &[$(Self::$act,)*];
 
-            /// Its line of the table.
+            /// Returns the row of the permission table.
             #[must_use]
             pub const fn rule(self) -> &'static Rule {
                 match self {
@@ -166,7 +166,7 @@ impl Act {
         !self.rule().approves.is_empty() && !matches!(self, Self::AwardAsk | Self::ReconAdjust | Self::SettlementMake)
     }
 
-    /// True when no token may do it: approvals, and the making of credentials.
+    /// Returns `true` if tokens cannot have this permission: approvals, and the creation of credentials.
     #[must_use]
     pub const fn needs_person(self) -> bool {
         use Act::*;
@@ -174,7 +174,7 @@ impl Act {
             || matches!(self, PersonAdd | PersonRole | PersonFactor | TokenMake | ChannelSet)
     }
 
-    /// True for reading that the audit log has before anything is shown.
+    /// Returns `true` if a read with this permission is written to the audit log before it is served.
     #[must_use]
     pub const fn is_recorded_look(self) -> bool {
         use Act::*;
@@ -184,7 +184,7 @@ impl Act {
         )
     }
 
-    /// The act of this stable name.
+    /// Returns the permission with this stable name.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.iter().copied().find(|act| act.rule().name == name)

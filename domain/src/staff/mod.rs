@@ -36,31 +36,31 @@ pub use role::Role;
 /// One day, in ms.
 pub const DAY_MS: u64 = 86_400_000;
 
-/// SHA-256 of a secret that is too long to be guessed: a token, an invitation, a recovery code.
+/// SHA-256 of a high-entropy secret: a token, an invitation or a recovery code.
 pub type SecretDigest = [u8; 32];
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct StaffRows {
-    /// Never removed: a name in the audit log means one person for ever.
+    /// Users are never removed, so that a name in the audit log always identifies one user.
     people: Table<Name, Person, 32>,
     tokens: Table<Name, Token, 32>,
     by_digest: Table<SecretDigest, Name, 32>,
     asked: Table<ActId, AskedAct, 32>,
-    /// Kept as long as the order.
+    /// Maker and checker of each approved change to an order; kept as long as the order.
     pub(crate) approvals: Table<(OrderId, ActId), Approval, 32>,
     policy: ActPolicy,
-    /// People that a node has invited as the first.
+    /// Number of initial users that a single node has invited.
     founders: u8,
 }
 
 pub use crate::base::ids::StaffName as Name;
 
-/// A caller that is a row of the state.
+/// A staff user or token that is stored in the state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Actor {
-    /// A person who has signed in.
+    /// A signed-in staff user.
     Person(Name),
-    /// A script or a channel.
+    /// The token of a script or a channel.
     Token(Name),
 }
 
@@ -73,25 +73,25 @@ impl fmt::Display for Actor {
     }
 }
 
-/// The rights of an actor at one moment.
+/// The effective roles and restrictions of an actor at one point in time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Rights {
-    /// Their holder.
+    /// The user or token.
     pub actor: Actor,
-    /// The name that answers for it: the person, the maker of a script's token, or the channel.
+    /// The responsible party: the user, the owner of a script's token, or the channel.
     pub name: Name,
-    /// Empty for a channel.
+    /// Effective roles; empty for a channel.
     pub roles: Vec<Role>,
-    /// The one SP of [`Role::Sp`].
+    /// The SP that a user with [`Role::Sp`] is restricted to.
     pub sp: Option<SpId>,
-    /// The person's own phone number.
+    /// The user's own phone number.
     pub msisdn: Option<Msisdn>,
     /// [`Outsider::Channel`] or [`Outsider::Agent`]; `None` for staff.
     pub channel: Option<Outsider>,
 }
 
 impl Rights {
-    /// True when the table lets them begin `act`.
+    /// Returns `true` if the permission table allows the actor to initiate `act`.
     #[must_use]
     pub fn may_begin(&self, act: Act) -> bool {
         let rule = act.rule();
@@ -101,13 +101,13 @@ impl Rights {
         }
     }
 
-    /// True for a person, false for a token.
+    /// Returns `true` for a user and `false` for a token.
     #[must_use]
     pub const fn is_person(&self) -> bool {
         !matches!(self.actor, Actor::Token(_))
     }
 
-    /// True with at least one of `roles`.
+    /// Returns `true` if the actor has at least one of `roles`.
     #[must_use]
     pub fn has_any(&self, roles: &[Role]) -> bool {
         self.roles.iter().any(|role| roles.contains(role))
@@ -115,7 +115,7 @@ impl Rights {
 }
 
 impl fmt::Display for Rights {
-    /// As the audit log names them: `mei`, `mei/nightly`, `channel:counter-7`.
+    /// Formats the actor as in the audit log: `mei`, `mei/nightly`, `channel:counter-7`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (self.actor, self.channel) {
             (Actor::Person(name), _) => write!(f, "{name}"),
@@ -125,115 +125,115 @@ impl fmt::Display for Rights {
     }
 }
 
-/// Roles of a person, with their bounds.
+/// A user's roles and their restrictions.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Grant {
-    /// At least one.
+    /// The user's roles; not empty.
     pub roles: Vec<Role>,
-    /// Set exactly with [`Role::Sp`].
+    /// The user's SP; set if and only if the user has [`Role::Sp`].
     pub sp: Option<SpId>,
-    /// The person's own number, about which they neither ask nor decide.
+    /// The user's own phone number. The user cannot initiate or approve operations that concern it.
     pub msisdn: Option<Msisdn>,
-    /// The `sub` of the person's account at the company's OpenID Connect provider.
+    /// The `sub` claim of the user's account at the company's OpenID Connect provider.
     pub company_account: Option<String>,
 }
 
-/// A member of the staff or of an SP.
+/// A staff user of the operator or of an SP.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Person {
-    /// Roles in force.
+    /// Current roles and restrictions.
     pub grant: Grant,
-    /// A suspended person has no rights.
+    /// Whether the user is suspended, and therefore has no permissions.
     pub suspended: bool,
-    /// `None` until the invitation is taken.
+    /// Authentication factors; `None` until the user has enrolled.
     pub factors: Option<Factors>,
-    /// The open invitation, and its end.
+    /// Digest and expiry time of the open invitation.
     pub invitation: Option<(SecretDigest, LogTime)>,
-    /// Sessions that began at this log index or before have ended.
+    /// Sessions that began at or before this log index are revoked.
     pub sessions_from: u64,
-    /// Client certificates from before this time count for nothing.
+    /// Client certificates issued before this time are invalid.
     invited_at: LogTime,
     wrong: u8,
     locked_until: LogTime,
-    /// Time step of the last one-time code that was taken.
+    /// Time step of the last accepted one-time code.
     step: u64,
-    /// The node that asked for a recovery first, and its time.
+    /// The node that made the first recovery request, and the time of that request.
     recovery: Option<(u64, LogTime)>,
 }
 
-/// The factors of a person.
+/// A user's authentication factors.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Factors {
-    /// The password's hash and the secret of one-time codes, sealed with a key that is not in the log.
+    /// The password hash and the TOTP secret, encrypted with a key that is not in the log.
     pub sealed: String,
-    /// Recovery codes that are not used yet.
+    /// Digests of the unused recovery codes.
     pub recovery_codes: Vec<SecretDigest>,
 }
 
-/// A token ends when it was not used for so long, in ms.
-const UNUSED_MS: u64 = 60 * DAY_MS;
+/// Idle time after which a token expires, in ms.
+const IDLE_TIMEOUT_MS: u64 = 60 * DAY_MS;
 
 /// The holder of a token.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Holder {
-    /// A script, which acts for its maker.
+    /// A script that runs on behalf of its owner.
     Script {
-        /// The person who answers for it.
+        /// The user who created the token and is responsible for it.
         maker: Name,
-        /// Good for as long as the maker has them.
+        /// The token's roles. Each is effective only while the owner has it.
         roles: Vec<Role>,
     },
-    /// A channel: an app's backend, a WAP gateway, an agent's counter.
+    /// A channel, such as an app backend, a WAP gateway or an agent's counter.
     Channel {
-        /// Ceiling of its cash top-ups in one business day, in fen; zero unless it is an agent.
+        /// Limit of cash top-ups per business day, in fen; zero unless the channel is an agent.
         cash_a_day: Money,
     },
 }
 
-/// Make a token. It replaces the one of its name that is the same maker's, or the same channel's.
+/// Command to create a token. Replaces a token of the same name if it belongs to the same user or channel.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct MakeToken {
-    /// One name space for scripts and channels.
+    /// The token's name. Scripts and channels share one namespace.
     pub name: Name,
     /// Digest of the token.
     pub digest: SecretDigest,
-    /// Its holder.
+    /// The script or channel that uses the token.
     pub holder: Holder,
-    /// Networks it may come from, in CIDR notation; empty for all.
+    /// Allowed source networks in CIDR notation; empty allows all.
     pub from: Vec<String>,
     /// Validity in days.
     pub days: u16,
 }
 
-/// A token.
+/// A bearer token of a script or a channel.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Token {
-    /// Its terms.
+    /// The command that created the token.
     pub made: MakeToken,
-    /// End of its validity.
+    /// Expiry time.
     pub until: LogTime,
-    /// Its last use, to the hour; at first the time it was made.
+    /// Time of the last use, accurate to an hour; initially the creation time.
     pub used_at: LogTime,
-    /// Cash taken on one day, in fen.
+    /// A business day and the cash accepted on it, in fen.
     cash: (BusinessDay, Money),
 }
 
 impl Token {
-    /// The time at which it was made.
+    /// Returns the creation time.
     #[must_use]
     pub fn made_at(&self) -> LogTime {
         LogTime(self.until.0 - u64::from(self.made.days) * DAY_MS)
     }
 
-    /// True until it has expired, or was left unused for 60 days.
+    /// Returns `true` unless the token has expired or has been idle for 60 days.
     #[must_use]
     pub fn is_good_at(&self, now: LogTime) -> bool {
-        now < self.until && now.ms_since(self.used_at) < UNUSED_MS
+        now < self.until && now.ms_since(self.used_at) < IDLE_TIMEOUT_MS
     }
 }
 
 impl MakeToken {
-    /// The maker of a script's token.
+    /// Returns the owner of a script's token, or `None` for a channel.
     #[must_use]
     pub const fn maker(&self) -> Option<Name> {
         match self.holder {
@@ -282,32 +282,34 @@ pub(crate) enum Pending {
     Settlement(SettlementId),
 }
 
-/// Status of an act.
+/// Status of an approval request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ActStatus {
-    /// Nothing has happened yet.
+    /// Awaiting a decision.
     Waiting,
-    /// Approved and done, by this person at this time.
+    /// Approved and executed; holds the checker and the time.
     Done(Name, LogTime),
-    /// Rejected or withdrawn, by this person at this time.
+    /// Rejected by a checker or withdrawn by the maker; holds that user and the time.
     Rejected(Name, LogTime),
-    /// Not decided in time.
+    /// Expired without a decision.
     Lapsed,
 }
 
-/// Thresholds of the second person. They can only be stricter than the default.
+/// Maker-checker settings. They can only be stricter than the default.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ActPolicy {
-    /// Rises with each policy.
+    /// Policy version; each new policy must have a higher one.
     pub version: u64,
-    /// Finance approves once one person has asked to return so many fen to one customer within a day.
+    /// Total of one user's refunds and reversals for one subscriber within a day from which finance must approve, in
+    /// fen.
     pub finance_from: Money,
-    /// Time that an act waits, in ms.
+    /// Time after which an undecided command expires, in ms.
     pub asked_lapses_ms: u64,
 }
 
 impl ActPolicy {
-    /// The bounds of [`Self::asked_lapses_ms`]. A shorter time could leave nobody able to approve the next policy.
+    /// The allowed range of [`Self::asked_lapses_ms`]. With a shorter time, the next policy could expire before its
+    /// approval.
     pub const LAPSES_MS: RangeInclusive<u64> = 600_000..=DAY_MS;
 }
 
@@ -317,12 +319,12 @@ impl Default for ActPolicy {
     }
 }
 
-/// The two people behind a change of an order.
+/// The maker and the checker of a change to an order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Approval {
-    /// The person who asked.
+    /// The user who requested the change.
     pub maker: Name,
-    /// The person who approved.
+    /// The user who approved the change.
     pub second: Name,
     /// Log index of the change.
     pub index: u64,

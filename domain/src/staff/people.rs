@@ -1,4 +1,4 @@
-//! People: added, given roles, suspended, and invited to set their factors.
+//! Staff users: creation, roles, suspension, invitations and recovery.
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -12,12 +12,12 @@ use crate::staff::{Act, DAY_MS, Grant, Name, Person, Role, SecretDigest, tokens,
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
-/// People that one node may add; from then on people add each other.
-const FOUNDERS: u8 = 2;
-/// Time within which a second node must ask for the same recovery, in ms.
+/// Number of users that a single node may add. Further users are added by existing ones.
+const INITIAL_USERS: u8 = 2;
+/// Time within which a second node must request the same recovery, in ms.
 const RECOVERY_MS: u64 = 600_000;
 
-/// Add or change a person.
+/// Command to add or change a staff user.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ChangePerson {
     /// The sign-in name.
@@ -48,30 +48,30 @@ fn audit_json(grant: &Grant) -> serde_json::Value {
     })
 }
 
-/// A change of a person.
+/// A change to a staff user.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum PersonChange {
-    /// A new person, with an invitation that is good for a day.
+    /// Adds the user, with an invitation that is valid for a day.
     Add(Grant, SecretDigest),
-    /// Other roles.
+    /// Replaces the user's roles.
     Grant(Grant),
-    /// A new invitation; ends factors, sessions, tokens and a suspension.
+    /// Issues a new invitation, which revokes factors, sessions and tokens and lifts a suspension.
     Invite(SecretDigest),
-    /// Ends all rights, and an open invitation.
+    /// Suspends the user and revokes an open invitation.
     Suspend,
-    /// Ends all sessions.
+    /// Revokes all sessions.
     SignOut,
 }
 
-pub(crate) fn change_person(state: &mut State, ask: &ChangePerson) -> Result<Outcome, Refusal> {
-    if let PersonChange::Add(grant, _) | PersonChange::Grant(grant) = &ask.change {
+pub(crate) fn change_person(state: &mut State, command: &ChangePerson) -> Result<Outcome, Refusal> {
+    if let PersonChange::Add(grant, _) | PersonChange::Grant(grant) = &command.change {
         check_grant(state, grant)?;
         let holder = grant.company_account.as_ref().and_then(|account| state.person_with_account(account));
-        if holder.is_some_and(|(name, _)| *name != ask.name) {
+        if holder.is_some_and(|(name, _)| *name != command.name) {
             return Err(Refusal::NameTaken);
         }
     }
-    let mut person = match (&ask.change, state.person(ask.name)) {
+    let mut person = match (&command.change, state.person(command.name)) {
         (PersonChange::Add(..), Some(_)) => return Err(Refusal::NameTaken),
         (PersonChange::Add(grant, _), None) => Person {
             grant: grant.clone(),
@@ -87,28 +87,28 @@ pub(crate) fn change_person(state: &mut State, ask: &ChangePerson) -> Result<Out
         },
         (_, known) => known.cloned().ok_or(Refusal::PersonNotFound)?,
     };
-    match &ask.change {
+    match &command.change {
         PersonChange::Grant(grant) => person.grant = grant.clone(),
         PersonChange::Add(_, digest) | PersonChange::Invite(digest) => {
             person.invitation = Some((*digest, state.now.plus_ms(DAY_MS)));
             (person.factors, person.recovery, person.suspended) = (None, None, false);
             (person.wrong, person.locked_until, person.step) = (0, LogTime(0), 0);
             person.invited_at = state.now;
-            // A thief of the old factors may have made some.
-            tokens::end_all_of(state, ask.name);
+            // An attacker with the old factors may have created tokens.
+            tokens::end_all_of(state, command.name);
         }
         PersonChange::Suspend => (person.suspended, person.invitation) = (true, None),
         PersonChange::SignOut => {}
     }
-    if matches!(ask.change, PersonChange::Invite(_) | PersonChange::Suspend) {
-        waiting::lapse_all_of(state, ask.name);
+    if matches!(command.change, PersonChange::Invite(_) | PersonChange::Suspend) {
+        waiting::lapse_all_of(state, command.name);
     }
     let keeps_account =
-        state.person(ask.name).is_some_and(|old| old.grant.company_account == person.grant.company_account);
-    if !(keeps_account && matches!(ask.change, PersonChange::Grant(_))) {
+        state.person(command.name).is_some_and(|old| old.grant.company_account == person.grant.company_account);
+    if !(keeps_account && matches!(command.change, PersonChange::Grant(_))) {
         person.sessions_from = state.index;
     }
-    put(state, ask.name, person);
+    put(state, command.name, person);
     Ok(Outcome::Done)
 }
 
@@ -126,58 +126,59 @@ fn check_grant(state: &State, Grant { roles, sp, .. }: &Grant) -> Result<(), Ref
     sp.map_or(Ok(()), |sp| state.sp(sp).map(drop).ok_or(Refusal::SpNotFound))
 }
 
-/// Invite a person on the word of nodes: each of the first two security officers from one node, anybody anew from two.
+/// Command from a node to invite a user. One node suffices for each of the first two security officers; recovering an
+/// existing user takes two nodes.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RecoverPerson {
     /// The sign-in name.
     pub name: Name,
-    /// Number of the node that asks.
+    /// Number of the requesting node.
     pub node: u64,
     /// Digest of the invitation.
     pub invitation: SecretDigest,
-    /// Drawn by the proposer; the first becomes the key of subscribers' digests in the audit log.
+    /// A random value from the proposer. The first one becomes the key of subscribers' digests in the audit log.
     pub salt: u128,
 }
 
-pub(crate) fn recover_person(state: &mut State, ask: &RecoverPerson) -> Result<Outcome, Refusal> {
-    state.audit.salt.get_or_insert(ask.salt);
-    let mut line = Line::new(Act::PersonRecover, format!("node:{}", ask.node)).about(ask.name);
+pub(crate) fn recover_person(state: &mut State, command: &RecoverPerson) -> Result<Outcome, Refusal> {
+    state.audit.salt.get_or_insert(command.salt);
+    let mut line = Line::new(Act::PersonRecover, format!("node:{}", command.node)).about(command.name);
     let officers = state.people().filter(|(_, person)| person.grant.roles.contains(&Role::Security)).count();
-    let change = match state.person(ask.name).cloned() {
-        None if state.staff.founders < FOUNDERS && officers < usize::from(FOUNDERS) => {
+    let change = match state.person(command.name).cloned() {
+        None if state.staff.founders < INITIAL_USERS && officers < usize::from(INITIAL_USERS) => {
             state.staff.founders += 1;
-            Ok(PersonChange::Add(Grant { roles: vec![Role::Security], ..Grant::default() }, ask.invitation))
+            Ok(PersonChange::Add(Grant { roles: vec![Role::Security], ..Grant::default() }, command.invitation))
         }
         None => Err(Refusal::PersonNotFound),
         Some(Person { recovery: Some((first, at)), .. })
-            if first != ask.node && state.now.ms_since(at) <= RECOVERY_MS =>
+            if first != command.node && state.now.ms_since(at) <= RECOVERY_MS =>
         {
             line.second = Some(std::mem::replace(&mut line.who, format!("node:{first}")));
-            Ok(PersonChange::Invite(ask.invitation))
+            Ok(PersonChange::Invite(command.invitation))
         }
         Some(person) => {
-            put(state, ask.name, Person { recovery: Some((ask.node, state.now)), ..person });
+            put(state, command.name, Person { recovery: Some((command.node, state.now)), ..person });
             Err(Refusal::SecondNodeNeeded)
         }
     };
-    let result = change.and_then(|change| change_person(state, &ChangePerson { name: ask.name, change }));
+    let result = change.and_then(|change| change_person(state, &ChangePerson { name: command.name, change }));
     line::record(state, line, result)
 }
 
 impl State {
-    /// A person of this province.
+    /// Returns a staff user of this province.
     #[must_use]
     pub fn person(&self, name: Name) -> Option<&Person> {
         self.staff.people.get(&name)
     }
 
-    /// The person for whom a company account was entered.
+    /// Returns the user with this company account.
     #[must_use]
     pub fn person_with_account(&self, account: &str) -> Option<(&Name, &Person)> {
         self.people().find(|(_, person)| person.grant.company_account.as_deref() == Some(account))
     }
 
-    /// All people, by name.
+    /// Returns all users, ordered by name.
     pub fn people(&self) -> impl Iterator<Item = (&Name, &Person)> {
         self.staff.people.iter()
     }

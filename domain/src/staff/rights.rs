@@ -1,11 +1,11 @@
-//! The rights that a person or a token has now.
+//! Computes the effective roles of a user or token.
 
 use crate::base::time::LogTime;
 use crate::staff::{Actor, Grant, Holder, Outsider, Rights};
 use crate::state::State;
 
 impl State {
-    /// The rights of `actor`; `None` when it is unknown, suspended, without factors, or has ended.
+    /// Returns the effective roles of `actor`, or `None` if it is unknown, suspended, not enrolled or expired.
     #[must_use]
     pub fn rights_of(&self, actor: Actor, now: LogTime) -> Option<Rights> {
         match actor {

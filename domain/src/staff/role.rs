@@ -2,14 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
-/// A role in one province. Rights come by role alone, so that they can be listed.
+/// A role in one province. Permissions are granted only through roles.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Role {
-    /// Runs the province (省运维).
+    /// Provincial operations (省运维).
     Operator,
-    /// Manages people, roles and keys (安全管理员).
+    /// Security officer, who manages users, roles and keys (安全管理员).
     Security,
-    /// Reviews goods and SPs (商品审核).
+    /// Reviewer of products and SPs (商品审核).
     Reviewer,
     /// First-line customer service (一线客服).
     Service1,
@@ -17,29 +17,29 @@ pub enum Role {
     Service2,
     /// Finance (财务).
     Finance,
-    /// Reads everything and changes nothing (审计).
+    /// Auditor, with read-only access (审计).
     Auditor,
-    /// Works for one SP (商户).
+    /// User of one SP (商户).
     Sp,
-    /// Runs the national platform (全国运维).
+    /// Operations of the national platform (全国运维).
     National,
 }
 
 impl Role {
-    /// All nine.
+    /// All roles, in declaration order.
     pub const ALL: [Self; 9] = {
         use Role::*;
         [Operator, Security, Reviewer, Service1, Service2, Finance, Auditor, Sp, National]
     };
 
-    /// The stable name.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn name(self) -> &'static str {
         ["operator", "security", "reviewer", "service_1", "service_2", "finance", "auditor", "sp", "national"]
             [self as usize]
     }
 
-    /// True when no person may have both.
+    /// Returns `true` if one user must not have both roles.
     #[must_use]
     pub fn conflicts_with(self, other: Self) -> bool {
         use Role::*;

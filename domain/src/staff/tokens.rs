@@ -1,4 +1,4 @@
-//! Bearer tokens of scripts and channels, kept by their digests.
+//! Bearer tokens of scripts and channels. Only their digests are stored.
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -10,36 +10,36 @@ use crate::staff::{Act, DAY_MS, Holder, MakeToken, Name, SecretDigest, Token};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
-/// Tokens of one person at most.
-const OF_ONE_MAX: usize = 32;
+/// Maximum number of tokens per user.
+const TOKENS_PER_USER_MAX: usize = 32;
 
-pub(crate) fn make_token(state: &mut State, ask: &MakeToken) -> Result<Outcome, Refusal> {
-    let old = state.token(ask.name);
-    if old.is_some_and(|old| old.made.maker() != ask.maker()) {
+pub(crate) fn make_token(state: &mut State, command: &MakeToken) -> Result<Outcome, Refusal> {
+    let old = state.token(command.name);
+    if old.is_some_and(|old| old.made.maker() != command.maker()) {
         return Err(Refusal::NameTaken);
     }
-    if let Holder::Script { maker, roles } = &ask.holder {
+    if let Holder::Script { maker, roles } = &command.holder {
         let own = &state.person(*maker).ok_or(Refusal::PersonNotFound)?.grant.roles;
         if !roles.iter().all(|role| own.contains(role)) {
             return Err(Refusal::NotPermitted);
         }
-        if old.is_none() && names_of(state, *maker).len() >= OF_ONE_MAX {
+        if old.is_none() && names_of(state, *maker).len() >= TOKENS_PER_USER_MAX {
             return Err(Refusal::TooManyOfOnePerson);
         }
     }
     let cash = old.map_or((state.now.business_day(), Money::ZERO), |old| old.cash);
-    let until = state.now.plus_ms(u64::from(ask.days) * DAY_MS);
-    remove(state, ask.name);
-    state.entry.digest.feed(ask);
-    state.staff.by_digest.insert(ask.digest, ask.name);
-    state.staff.tokens.insert(ask.name, Token { made: ask.clone(), until, used_at: state.now, cash });
+    let until = state.now.plus_ms(u64::from(command.days) * DAY_MS);
+    remove(state, command.name);
+    state.entry.digest.feed(command);
+    state.staff.by_digest.insert(command.digest, command.name);
+    state.staff.tokens.insert(command.name, Token { made: command.clone(), until, used_at: state.now, cash });
     Ok(Outcome::Done)
 }
 
-/// End the token of a script or a channel.
+/// Command to revoke the token of a script or a channel.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct EndToken {
-    /// Its name.
+    /// The token's name.
     pub name: Name,
 }
 
@@ -50,8 +50,8 @@ impl StaffCommand for EndToken {
     }
 }
 
-pub(crate) fn end_token(state: &mut State, ask: &EndToken) -> Result<Outcome, Refusal> {
-    remove(state, ask.name).map(|_| Outcome::Done).ok_or(Refusal::TokenNotFound)
+pub(crate) fn end_token(state: &mut State, command: &EndToken) -> Result<Outcome, Refusal> {
+    remove(state, command.name).map(|_| Outcome::Done).ok_or(Refusal::TokenNotFound)
 }
 
 pub(super) fn end_all_of(state: &mut State, maker: Name) {
@@ -76,7 +76,7 @@ pub(crate) fn note_use(state: &mut State, name: Name) {
     }
 }
 
-/// Runs a cash top-up of `amount` fen when it fits under the agent's ceiling of the day, and counts it.
+/// Runs a cash top-up of `amount` fen if it is within the agent's daily limit, and adds it to the day's total.
 pub(super) fn within_ceiling(
     state: &mut State,
     (agent, amount): (Name, Money),
@@ -85,28 +85,28 @@ pub(super) fn within_ceiling(
     let mut token = state.token(agent).ok_or(Refusal::NotPermitted)?.clone();
     let Holder::Channel { cash_a_day } = token.made.holder else { return Err(Refusal::NotPermitted) };
     let today = state.now.business_day();
-    let taken = if token.cash.0 == today { token.cash.1 } else { Money::ZERO };
+    let accepted = if token.cash.0 == today { token.cash.1 } else { Money::ZERO };
     token.cash =
-        (today, taken.checked_add(amount).filter(|sum| *sum <= cash_a_day).ok_or(Refusal::AgentCeilingExceeded)?);
+        (today, accepted.checked_add(amount).filter(|sum| *sum <= cash_a_day).ok_or(Refusal::AgentCeilingExceeded)?);
     let outcome = top_up(state)?;
     state.staff.tokens.insert(agent, token);
     Ok(outcome)
 }
 
 impl State {
-    /// A token by its name.
+    /// Returns the token with this name.
     #[must_use]
     pub fn token(&self, name: Name) -> Option<&Token> {
         self.staff.tokens.get(&name)
     }
 
-    /// A token by its digest.
+    /// Returns the token with this digest.
     #[must_use]
     pub fn token_with(&self, digest: &SecretDigest) -> Option<&Token> {
         self.token(*self.staff.by_digest.get(digest)?)
     }
 
-    /// All tokens, by name.
+    /// Returns all tokens, ordered by name.
     pub fn tokens(&self) -> impl Iterator<Item = &Token> {
         self.staff.tokens.iter().map(|(_, token)| token)
     }

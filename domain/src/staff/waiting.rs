@@ -1,4 +1,4 @@
-//! The rows of acts that wait: their commands, their policy, and their end. `approval.rs` fills and decides them.
+//! Storage, expiry and policy of approval requests. Decisions are in `approval.rs`.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,26 +11,26 @@ use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
 
-/// Time that a row is kept after its deadline, in ms; the audit log has it for longer.
-const KEPT_MS: u64 = 6 * DAY_MS;
+/// Time for which a request is kept after its expiry time, or after its decision if it does not expire, in ms.
+const RETENTION_MS: u64 = 6 * DAY_MS;
 
-/// Approve or reject a waiting act. Its maker may reject it, too.
+/// Command to approve or reject an approval request. The maker may reject it too, which withdraws it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct DecideAct {
-    /// The waiting act.
+    /// The pending request.
     pub act: ActId,
-    /// False rejects it.
+    /// `true` to approve, `false` to reject.
     pub approved: bool,
-    /// Their reason; may be empty.
+    /// The checker's reason; may be empty.
     pub reason: String,
 }
 
-/// Permission to change the Raft group. The change itself is no command: the leader makes it when this one is done.
+/// Command that authorizes a change of the Raft group. The leader makes the change after this command has run.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct PermitGroupChange {
-    /// False for a transfer of leadership.
+    /// `true` for a membership change, `false` for a leadership transfer.
     pub of_members: bool,
-    /// The change, for the approver.
+    /// A description of the change, for the checker.
     pub change: String,
 }
 
@@ -89,11 +89,11 @@ pub(super) fn open_for(state: &mut State, pending: Pending, case: &Case, approve
 /// Schedules the removal of a request that was just decided, unless its expiry timer will do that.
 pub(super) fn schedule_removal(state: &mut State, row: &AskedAct) {
     if row.lapses_at.is_none() {
-        state.timers.insert(Timer::new(state.now.plus_ms(KEPT_MS), TimerKind::ActLapses(row.id)), ());
+        state.timers.insert(Timer::new(state.now.plus_ms(RETENTION_MS), TimerKind::ActLapses(row.id)), ());
     }
 }
 
-fn note_lapse(state: &mut State, row: &AskedAct) {
+fn record_expiry(state: &mut State, row: &AskedAct) {
     let (act, who, reason) = (row.act.clone(), row.maker.to_string(), row.reason.clone());
     line::append(
         state,
@@ -102,30 +102,30 @@ fn note_lapse(state: &mut State, row: &AskedAct) {
     );
 }
 
-/// Lapses the waiting acts of a person whose credentials end: a thief may have asked for them.
+/// Expires the stored commands of a user whose credentials are revoked, since an attacker may have submitted them.
 pub(super) fn lapse_all_of(state: &mut State, maker: Name) {
     let own = state
         .asked_acts()
         .filter(|row| row.maker == maker && row.status == ActStatus::Waiting && row.lapses_at.is_some());
     for row in own.cloned().collect::<Vec<_>>() {
-        // In a full entry the line of the cause stands for them.
+        // If the entry is full, the audit record of the revocation must suffice.
         if state.entry.has_room() {
-            note_lapse(state, &row);
+            record_expiry(state, &row);
         }
         state.staff.asked.insert(row.id, AskedAct { status: ActStatus::Lapsed, ..row });
     }
 }
 
-/// Fires twice for each act: at its deadline, and when its row goes.
+/// Handles a request's timer, which fires at its expiry time and again at its removal.
 pub(crate) fn act_lapses(state: &mut State, timer: Timer, id: ActId) {
     state.timers.remove(&timer);
     let Some(mut row) = state.staff.asked.remove(&id) else { return };
     if row.status == ActStatus::Waiting {
-        note_lapse(state, &row);
+        record_expiry(state, &row);
         row.status = ActStatus::Lapsed;
     }
     if Some(timer.due) == row.lapses_at {
-        state.timers.insert(Timer::new(timer.due.plus_ms(KEPT_MS), timer.what), ());
+        state.timers.insert(Timer::new(timer.due.plus_ms(RETENTION_MS), timer.what), ());
         state.staff.asked.insert(id, row);
     }
 }
@@ -145,32 +145,34 @@ pub(crate) fn check_asked(state: &State) -> Result<(), String> {
                 Err(format!("{} was approved by its maker", row.id))
             }
             (ActStatus::Waiting, None) => Ok(()),
-            (_, Some(at)) if has_timer(at) || has_timer(at.plus_ms(KEPT_MS)) => Ok(()),
-            (ActStatus::Done(_, at) | ActStatus::Rejected(_, at), None) if has_timer(at.plus_ms(KEPT_MS)) => Ok(()),
+            (_, Some(at)) if has_timer(at) || has_timer(at.plus_ms(RETENTION_MS)) => Ok(()),
+            (ActStatus::Done(_, at) | ActStatus::Rejected(_, at), None) if has_timer(at.plus_ms(RETENTION_MS)) => {
+                Ok(())
+            }
             _ => Err(format!("{} would never be removed", row.id)),
         }
     })
 }
 
 impl State {
-    /// An act that waits, or did within the last week.
+    /// Returns an approval request that is pending or was within about the last week.
     #[must_use]
     pub fn asked_act(&self, id: ActId) -> Option<&AskedAct> {
         self.staff.asked.get(&id)
     }
 
-    /// All of them, oldest first.
+    /// Returns all approval requests, oldest first.
     pub fn asked_acts(&self) -> impl Iterator<Item = &AskedAct> {
         self.staff.asked.iter().map(|(_, row)| row)
     }
 
-    /// The thresholds in force.
+    /// Returns the active maker-checker settings.
     #[must_use]
     pub fn act_policy(&self) -> ActPolicy {
         self.staff.policy
     }
 
-    /// The approved acts that have changed an order.
+    /// Returns the approved requests that changed an order.
     pub fn approvals_of(&self, order: OrderId) -> impl Iterator<Item = (ActId, Approval)> {
         let rows = self.staff.approvals.iter_from((order, ActId::from_bits(0)));
         rows.take_while(move |((of, _), _)| *of == order).map(|((_, act), row)| (*act, *row))

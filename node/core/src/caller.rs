@@ -1,5 +1,5 @@
-//! The caller of an operation: who asks, and by what proof. A channel makes it before anything is decided; no operation
-//! learns from a body who asks.
+//! The authenticated caller of an operation. The listener determines it before any handler runs; request bodies never
+//! name the caller.
 
 use std::fmt;
 
@@ -11,7 +11,7 @@ use mpss_domain::{Command, Msisdn, Origin, ProvinceId, Request as RequestId, SpI
 /// Identity of a caller.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Who {
-    /// Somebody who has not said who they are.
+    /// An anonymous caller.
     Anybody,
     /// A subscriber.
     Subscriber(Msisdn),
@@ -21,28 +21,28 @@ pub enum Who {
     Bank,
     /// The unified payment platform.
     Upp,
-    /// The SMS centre, with what a subscriber has sent.
+    /// The SMSC, delivering an inbound SMS.
     SmsCentre,
-    /// The ISAG, with what it tells of texts.
+    /// The ISAG, delivering SMS notifications.
     Isag,
-    /// A voice gateway, by the name that the settings give it.
+    /// A voice gateway, with its configured name.
     VoiceGateway(String),
-    /// Another province; `None` when it calls in the clear.
+    /// Another province; `None` if it connects without TLS.
     Province(Option<ProvinceId>),
-    /// Another province that has signed this debit; with the certificates of its key, unless the state has them.
+    /// Another province that has signed this debit. The evidence includes its certificates unless the state has them.
     Signer(ProvinceId, Box<DebitEvidence>),
-    /// A person, script or channel that is a row of the state, and the reason they give; it may be empty.
+    /// A staff user, script or channel, and the reason that it gave, which may be empty.
     Staff(Box<Rights>, String),
-    /// A node of this province, by its number.
+    /// A node of this province, with its number.
     Replica(u64),
     /// The accounting inbox directory of this node.
     Inbox,
 }
 
-/// Evidence for the identity of a caller.
+/// The kind of credential that authenticated a caller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Proof {
-    /// Nothing: whoever reaches the port may say so.
+    /// No credential; the identity is unverified.
     Nothing,
     /// A client certificate.
     Certificate,
@@ -50,38 +50,38 @@ pub enum Proof {
     Session,
     /// A bearer token.
     Token,
-    /// A signature with a key of its own (RFC 9421).
+    /// An HTTP message signature with the caller's own key (RFC 9421).
     Signature,
-    /// A message authentication code with the key agreed with it.
+    /// A message authentication code with a shared key.
     SharedKey,
-    /// A digest of a shared secret and the time, as the ISAG wants it.
+    /// A digest of a shared secret and a timestamp, as the ISAG specifies.
     Digest,
-    /// The number that the network names as the origin of a text or a call.
+    /// The calling number that the network reports for an SMS or a call.
     CallingNumber,
 }
 
-/// An identity with its evidence, made by the channel that a request came through.
+/// A caller's identity and credential, as determined by the listener.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Caller {
-    /// [`Who::Anybody`] when the request names nobody.
+    /// The identity; [`Who::Anybody`] for an anonymous request.
     pub who: Who,
-    /// [`Proof::Nothing`] when the identity is only claimed.
+    /// The credential; [`Proof::Nothing`] if the identity is unverified.
     pub proof: Proof,
-    /// What another province says for accounting beside its message.
+    /// Accounting data that another province sent with its message.
     pub note: Option<Box<Note>>,
 }
 
 impl Caller {
-    /// Somebody who has proved nothing.
+    /// An anonymous caller.
     pub const ANYBODY: Self = Self::new(Who::Anybody, Proof::Nothing);
 
-    /// A caller with its proof.
+    /// Creates a caller without accounting data.
     #[must_use]
     pub const fn new(who: Who, proof: Proof) -> Self {
         Self { who, proof, note: None }
     }
 
-    /// The rights of a person, script or channel.
+    /// Returns the effective roles of a staff user, script or channel.
     #[must_use]
     pub fn rights(&self) -> Option<&Rights> {
         if let Who::Staff(rights, _) = &self.who { Some(rights) } else { None }
@@ -99,7 +99,7 @@ impl Caller {
         }
     }
 
-    /// The province of its certificate.
+    /// Returns the authenticated province, if the caller is one.
     #[must_use]
     pub fn province(&self) -> Option<ProvinceId> {
         #[cfg(feature = "mutants")]
@@ -109,31 +109,30 @@ impl Caller {
         if let Who::Province(Some(province)) | Who::Signer(province, _) = self.who { Some(province) } else { None }
     }
 
-    /// Names the caller in the span of its request, so that a log says who had something done.
+    /// Records the caller in the current tracing span.
     pub fn record(&self) {
         tracing::Span::current().record("caller", tracing::field::display(self));
     }
 }
 
-/// A change that a caller asks for, whichever channel it comes through. [`crate::context::Context::propose`] brings it into
-/// the log.
+/// The caller and idempotency key of a change, for [`crate::context::Context::propose`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CallerRequest {
-    /// Made by the channel; [`Caller::ANYBODY`] where nobody has said who they are.
+    /// The caller; [`Caller::ANYBODY`] for an anonymous request.
     pub caller: Caller,
-    /// The id under which the change is made once, and its first answer given again. `None` where the change has an id of
-    /// its own, such as the payment of another province, or where each repetition counts, such as a guess.
+    /// The idempotency key. `None` if the change has its own id, such as a payment from another province, or if every
+    /// repetition counts, such as a guess.
     pub id: Option<RequestId>,
 }
 
 impl CallerRequest {
-    /// A request with an id of its own.
+    /// Creates a request with an idempotency key.
     #[must_use]
     pub const fn new(caller: Caller, id: RequestId) -> Self {
         Self { caller, id: Some(id) }
     }
 
-    /// A request without an id.
+    /// Creates a request without an idempotency key.
     #[must_use]
     pub const fn without_id(caller: Caller) -> Self {
         Self { caller, id: None }
@@ -166,7 +165,7 @@ impl CallerRequest {
 }
 
 impl fmt::Display for Caller {
-    /// Without the numbers of subscribers: these do not end in logs.
+    /// Omits subscribers' phone numbers, which must not appear in logs.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.who {
             Who::Anybody => f.write_str("anybody"),
@@ -201,7 +200,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_log_says_who_asks_and_not_whose_number_it_is() {
+    fn caller_display_omits_phone_number() {
         let subscriber = Who::Subscriber(Msisdn::new(18_912_345_678).expect("a number"));
         assert_eq!(Caller::new(subscriber, Proof::Session).to_string(), "a subscriber, by session");
         assert_eq!(Caller::new(Who::Upp, Proof::SharedKey).to_string(), "the UPP, by shared key");

@@ -1,4 +1,4 @@
-//! What every part of a node depends on, put together from its settings. Settings are checked when they are loaded.
+//! The dependencies shared by all parts of a node, built from its validated settings.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,13 +24,13 @@ use crate::isag_sps::KeyedSps;
 use crate::outside::{Certificates, Outside, Rails};
 use crate::request_error::RequestError;
 
-/// Why the parts of a node can not be put together.
+/// An error building a node's [`Context`].
 #[derive(Debug, thiserror::Error)]
 pub enum StartupError {
-    /// The replica can not start.
+    /// The replica cannot start.
     #[error(transparent)]
     Replica(#[from] StartError),
-    /// The machine refused something.
+    /// An operating system call failed.
     #[error("{what}")]
     Io {
         /// The operation that failed.
@@ -42,7 +42,7 @@ pub enum StartupError {
 }
 
 impl StartupError {
-    /// The machine can not make an HTTP client.
+    /// Wraps an error creating an HTTP client.
     #[must_use]
     pub fn no_client(source: reqwest::Error) -> Self {
         Self::Io { what: "an HTTP client cannot be made".into(), source: std::io::Error::other(source) }
@@ -56,52 +56,52 @@ pub struct Context {
     pub province: ProvinceId,
     /// The node's number.
     pub number: u64,
-    /// Log and state.
+    /// The replicated log and state.
     pub replica: Replica,
-    /// The way to other provinces.
+    /// Client for other provinces.
     pub dispatch: Dispatch,
-    /// The way to this province's other nodes.
+    /// Client for this province's other nodes.
     pub nodes: Arc<dyn NodeLink>,
     /// Clients of the external systems that hold subscribers' money.
     pub rails: Rails,
-    /// The way to service providers.
+    /// Client for service providers.
     pub sps: Arc<dyn SpGateway>,
-    /// Judges payment passwords of this province's subscribers.
+    /// Verifies the payment passwords of this province's subscribers.
     pub judge: PasswordJudge,
-    /// Opens payment passwords that were sealed in other provinces.
+    /// Decrypts payment passwords that other provinces have encrypted.
     pub seal: SealKeys,
-    /// Cached keys of other provinces, to which payment passwords are sealed.
+    /// Cached public keys of other provinces, for encrypting payment passwords.
     pub home_keys: HomeKeys,
-    /// Seals and opens the PINs of cards; `None` when the settings have no key for them.
+    /// Encrypts and decrypts card PINs; `None` if no key is configured.
     pub pins: Option<CardCipher>,
-    /// Signs and reads tickets; `None` when the settings have no key for them.
+    /// Signs and verifies tickets; `None` if no key is configured.
     pub tickets: Option<TicketSigner>,
-    /// `None` without `tls.dir`.
+    /// The node's TLS certificates; `None` without `tls.dir`.
     pub certificates: Option<Arc<dyn Certificates>>,
-    /// Progress and alarms of this node's work for accounting.
+    /// Progress and alarms of this node's accounting jobs.
     pub desk: Desk,
-    /// Clock, randomness, tasks.
+    /// Clock, randomness and task spawner.
     pub seams: Seams,
     /// Settings the node was started with.
     pub settings: Arc<Settings>,
 }
 
 impl Context {
-    /// Does blocking or long work on a thread of its own.
+    /// Runs blocking or long work on a dedicated thread.
     ///
     /// # Errors
-    /// [`RequestError::Unavailable`] while the node stops.
+    /// [`RequestError::Unavailable`] if the node is shutting down.
     pub async fn on_thread<R: Send + 'static>(
         &self,
         name: &'static str,
         work: impl FnOnce() -> R + Send + 'static,
     ) -> Result<R, RequestError> {
-        let (tell, told) = tokio::sync::oneshot::channel();
-        let _running = self.seams.spawner.spawn_dedicated(name, Box::pin(async move { drop(tell.send(work())) }));
-        told.await.map_err(|_| RequestError::Unavailable("the node stops".to_owned()))
+        let (sender, receiver) = tokio::sync::oneshot::channel();
+        let _running = self.seams.spawner.spawn_dedicated(name, Box::pin(async move { drop(sender.send(work())) }));
+        receiver.await.map_err(|_| RequestError::Unavailable("the node stops".to_owned()))
     }
 
-    /// True when the settings or the directory say where `province` is.
+    /// Returns `true` if the settings or the directory have an address for `province`.
     #[must_use]
     pub fn is_connected(&self, province: ProvinceId) -> bool {
         self.settings.provinces.contains_key(&province.to_string())
@@ -109,7 +109,7 @@ impl Context {
                 && self.replica.read(|state| state.directory().provinces.contains_key(&province))
     }
 
-    /// Peer doors of all other provinces: those of the directory, then those that the settings have besides.
+    /// Returns the peer URLs of all other provinces: first those in the directory, then further ones from the settings.
     #[must_use]
     pub fn peer_urls(&self) -> BTreeMap<ProvinceId, Vec<String>> {
         let directory = self.replica.read(|state| state.directory().clone());
@@ -130,11 +130,12 @@ impl Context {
         all
     }
 
-    /// Brings a change that a caller asks for into the log. What a node does of its own accord goes to the replica as
-    /// [`mpss_domain::Command::internal`].
+    /// Proposes a command for an authenticated caller and waits until it is applied. A business refusal is an `Ok`
+    /// reply. The node's own commands go directly to the replica as [`mpss_domain::Command::internal`].
     ///
     /// # Errors
-    /// See [`RequestError`]; a refusal is part of the reply.
+    /// - [`RequestError::Busy`], [`RequestError::Unavailable`]: not applied, safe to retry.
+    /// - [`RequestError::Unknown`]: may have been applied; retry with the same idempotency key.
     pub async fn propose(&self, request: &CallerRequest, verb: Verb) -> Result<Reply, RequestError> {
         tracing::debug!(caller = %request.caller, verb = verb.name(), "a caller's change is proposed");
         let reply = self.replica.propose(request.command(verb)).await?;
@@ -145,7 +146,7 @@ impl Context {
     }
 }
 
-/// Starts the replica and puts the context together.
+/// Starts the replica and builds the context.
 pub async fn context(
     settings: Settings,
     seams: Seams,
@@ -166,7 +167,7 @@ pub async fn context(
         Some(observer) => Replica::start_observed(options, seams.clone(), fatal, observer).await?,
         None => Replica::start(options, seams.clone(), fatal).await?,
     };
-    // From here on everything goes by the group's time.
+    // From here on, all components use the group's clock.
     let seams = Seams { clock: replica.clock(), ..seams };
     let number = settings.node.number;
     let nodes = outside.nodes.clone();
@@ -201,7 +202,7 @@ pub async fn context(
     })
 }
 
-/// Options of the replica that the settings describe.
+/// Returns the replica options for these settings.
 #[must_use]
 pub fn replica_options(settings: &Settings, province: ProvinceId) -> ReplicaOptions {
     let founders = settings.founders_by_number().into_iter().map(|(number, member)| {

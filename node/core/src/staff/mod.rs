@@ -1,4 +1,4 @@
-//! Staff at a node: enrolment, sign-in, sessions, and the lines that doors add to the audit log.
+//! Staff authentication at a node: enrolment, sign-in, sessions, and audit records from listeners.
 
 use std::sync::Arc;
 
@@ -25,15 +25,15 @@ mod session;
 
 pub use session::{Session, SessionOf};
 
-/// Begins an invitation that is good only with [`Staff::approver_code`]. The maker has the link and the approver the code, so
-/// neither can become the new person alone.
+/// Prefix of an invitation that is valid only with its [`Staff::approver_code`]. The maker has the link and the checker
+/// the code, so neither can enrol as the new user alone.
 pub const NEEDS_APPROVER: &str = "2-";
-/// Recovery codes of one person.
+/// Number of recovery codes per user.
 const RECOVERY_CODES: usize = 10;
-/// Digits of a one-time code.
+/// Number of digits in a one-time code.
 const CODE_DIGITS: usize = 6;
 
-/// Judges the credentials of staff. Cheap to clone.
+/// Verifies the credentials of staff users. Cheap to clone.
 #[derive(Clone)]
 pub struct Staff {
     context: Context,
@@ -42,7 +42,7 @@ pub struct Staff {
     gathered: Arc<parking_lot::Mutex<Option<mpss_domain::command::NoteActs>>>,
 }
 
-/// The rights of a person whose session began at log index `begun`; `None` once it has ended.
+/// Returns the effective roles of a user whose session began at log index `begun`, or `None` if it was revoked.
 #[must_use]
 pub fn rights_in_session(state: &State, name: Name, begun: u64) -> Option<Rights> {
     state
@@ -51,7 +51,7 @@ pub fn rights_in_session(state: &State, name: Name, begun: u64) -> Option<Rights
 }
 
 impl Staff {
-    /// With the keys that the settings give.
+    /// Creates a verifier with the configured keys.
     #[must_use]
     pub fn new(context: Context) -> Self {
         let keys = Arc::new(StaffKeys::new(&context.settings.password.pepper_keys()));
@@ -59,12 +59,12 @@ impl Staff {
         Self { context, keys, hashing, gathered: Arc::default() }
     }
 
-    /// Sessions and one-time codes go by the clocks of the people who have them.
+    /// Returns real time, because sessions and one-time codes follow the users' clocks.
     fn real_ms(&self) -> u64 {
         self.context.seams.clock.real_ms()
     }
 
-    /// The approver's half of the invitation with this digest: 48 bits, keyed with the highest pepper.
+    /// Returns the checker's half of the invitation with this digest: 48 bits, keyed with the newest pepper.
     #[must_use]
     pub fn approver_code(&self, invitation: &SecretDigest) -> String {
         let (_, pepper) = self
@@ -78,17 +78,17 @@ impl Staff {
         hex::encode(&mac(&pepper, &[b"mpss-approver-v1", invitation])[..6])
     }
 
-    /// True when `code` goes with the invitation, or that needs none.
+    /// Returns `true` if `code` matches the invitation, or if the invitation needs no code.
     #[must_use]
     pub fn is_approver_code(&self, invitation: &str, code: &str) -> bool {
         !invitation.starts_with(NEEDS_APPROVER)
             || is_same(self.approver_code(&digest(invitation)).as_bytes(), code.to_ascii_lowercase().as_bytes())
     }
 
-    /// Checks an invitation without taking it.
+    /// Checks an invitation without consuming it.
     ///
     /// # Errors
-    /// [`Refusal::InvitationUnknown`]; those of a linearizable read.
+    /// [`Refusal::InvitationUnknown`]; any error of a linearizable read.
     pub async fn check_invitation(&self, name: Name, invitation: &str) -> Result<(), RequestError> {
         match self.context.replica.read_linearizable(|state| state.person(name)?.invitation).await? {
             Some((open, until))
@@ -100,10 +100,10 @@ impl Staff {
         }
     }
 
-    /// Takes an invitation, with a password and the Base32 secret of one-time codes. Gives the recovery codes.
+    /// Accepts an invitation with a password and a Base32 TOTP secret. Returns the recovery codes.
     ///
     /// # Errors
-    /// [`Refusal::InvitationUnknown`]; those of a proposal.
+    /// [`Refusal::InvitationUnknown`]; any error of a proposal.
     pub async fn enrol(
         &self,
         name: Name,
@@ -123,10 +123,10 @@ impl Staff {
         Ok(codes)
     }
 
-    /// Signs in by password and a one-time or recovery code. An unknown name costs the same.
+    /// Signs in with a password and a one-time or recovery code. An unknown name takes the same time.
     ///
     /// # Errors
-    /// [`Refusal::SignInRefused`]; those of a proposal.
+    /// [`Refusal::SignInRefused`]; any error of a proposal.
     pub async fn sign_in(
         &self,
         name: Name,
@@ -137,10 +137,10 @@ impl Staff {
     ) -> Result<Reply, RequestError> {
         let person = self.context.replica.read_linearizable(|state| state.person(name).cloned()).await?;
         let judged_at = person.as_ref().map_or(0, |person| person.sessions_from);
-        let lacking = || RequestError::Unavailable("this node lacks a version of password.peppers".to_owned());
+        let missing_pepper = || RequestError::Unavailable("this node lacks a version of password.peppers".to_owned());
         let opened =
             person.and_then(|person| person.factors).map(|factors| self.keys.open(&purpose(name), &factors.sealed));
-        let opened = opened.map(|opened| opened.ok_or_else(lacking)).transpose()?.unwrap_or_default();
+        let opened = opened.map(|opened| opened.ok_or_else(missing_pepper)).transpose()?.unwrap_or_default();
         let (hash, totp) =
             str::from_utf8(&opened).ok().and_then(|text| text.split_once(' ')).unwrap_or((long_password::NOBODYS, ""));
         let (password, hash) = (Zeroizing::new(password.to_owned()), hash.to_owned());
@@ -158,10 +158,10 @@ impl Staff {
         self.propose(Verb::SignIn(Box::new(SignIn { name, address: address.to_owned(), judged_at, verdict }))).await
     }
 
-    /// Signs in the person for whom a company account was entered; `None` when the provider's word did not hold.
+    /// Signs in the user with this company account. `account` is `None` if the provider's token was invalid.
     ///
     /// # Errors
-    /// [`Refusal::SignInRefused`]; those of a proposal.
+    /// [`Refusal::SignInRefused`]; any error of a proposal.
     pub async fn sign_in_by_company(
         &self,
         account: Option<&str>,
@@ -191,10 +191,10 @@ impl Staff {
         accepted(self.context.propose(&CallerRequest::without_id(Caller::ANYBODY), verb).await?)
     }
 
-    /// Runs argon2id on a thread of its own, few at a time.
+    /// Runs argon2id on a dedicated thread, with limited concurrency.
     async fn hashed<R: Send + 'static>(&self, work: impl FnOnce() -> R + Send + 'static) -> Result<R, RequestError> {
-        let place = self.hashing.clone().acquire_owned().await;
-        self.context.on_thread("password", move || (work(), place).0).await
+        let permit = self.hashing.clone().acquire_owned().await;
+        self.context.on_thread("password", move || (work(), permit).0).await
     }
 }
 
