@@ -6,6 +6,7 @@ mod bench;
 mod command_line;
 mod conformance;
 mod demo;
+mod products;
 mod sandbox;
 
 pub use command_line::run;

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use mpss_api::development;
-use mpss_api_types::{Client, Request, Response, yuan};
+use mpss_api_types::{Client, Request, Response, endpoints, yuan};
 use serde_json::{Value, json};
 
 use super::history::{Event, History, Outcome};
@@ -185,16 +185,14 @@ impl<'a> Person<'a> {
             16 => {
                 if let Some((serving, order, amount)) = self.random_paid_order() {
                     let part = 1 + i64::try_from(self.seeded.below(amount.unsigned_abs())).expect("an amount");
-                    let body = json!({ "amount": yuan(part), "reason": "buyer asked" });
-                    let ask = Request::post(format!("/v1/orders/{order}/refunds"), body).with_key(key);
+                    let ask = endpoints::refund_order(&order, &yuan(part), "buyer asked").with_key(key);
                     let kind = Kind::Refund { order_id: order.clone(), amount: part };
                     self.run("refund", &serving, &order, Errand { ask, kind }, false).await;
                 }
             }
             17 => {
                 if let Some((serving, order, _)) = self.random_paid_order() {
-                    let body = json!({ "reason": "buyer asked" });
-                    let ask = Request::post(format!("/v1/orders/{order}/reversal"), body).with_key(key);
+                    let ask = endpoints::reverse_order(&order, "buyer asked").with_key(key);
                     let kind = Kind::Reversal { order_id: order.clone() };
                     self.run("reversal", &serving, &order, Errand { ask, kind }, false).await;
                 }
@@ -223,11 +221,9 @@ impl<'a> Person<'a> {
         let to = self.seeded.pick(&self.market.provinces).clone();
         let payee = self.seeded.pick(&self.market.subscribers[&to]).clone();
         let amount = 1 + i64::try_from(self.seeded.below(50)).expect("small");
-        let body = json!({
-            "payer_msisdn": payer, "payee_msisdn": payee, "amount": yuan(amount), "payment_password": PASSWORD,
-        });
+        let ask = endpoints::make_transfer(payer, &payee, &yuan(amount), PASSWORD).with_key(key).cast();
         let kind = Kind::Transfer { payer: payer.into(), payee };
-        let job = Errand { ask: Request::post("/v1/transfers", body).with_key(key), kind };
+        let job = Errand { ask, kind };
         self.run("transfer", home, payer, job, false).await;
     }
 
@@ -270,7 +266,7 @@ impl<'a> Person<'a> {
     async fn read_balance(&mut self, home: &str, msisdn: &str) {
         let account = self.trade.record.rows().wallets[msisdn].account_id.clone();
         let begun = self.history.now();
-        let response = self.send(home, &Request::get(format!("/v1/accounts/{account}"))).await;
+        let response = self.send(home, &endpoints::account(&account).cast()).await;
         self.note("balance", home, &account, None, begun, &response);
     }
 

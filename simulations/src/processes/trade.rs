@@ -5,8 +5,10 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
-use mpss_api_types::{Client, Request, Response, expect_fen, yuan};
-use serde_json::{Value, json};
+use mpss_api_types::{
+    Client, OpenAccountRequest, PlaceOrderRequest, ProductRequest, Request, Response, endpoints, expect_fen, yuan,
+};
+use serde_json::Value;
 
 use super::country::{Country, NATIONAL};
 
@@ -290,7 +292,7 @@ impl<'a> Trade<'a> {
     ///
     /// # Errors
     /// When it does not within [`PATIENCE`].
-    pub async fn ask(&self, province: &str, ask: &Request) -> Result<Response, String> {
+    pub async fn ask<T>(&self, province: &str, ask: &Request<T>) -> Result<Response, String> {
         Ok(self.client.send_within(&self.country.urls(province), ask, PATIENCE).await?)
     }
 
@@ -298,7 +300,7 @@ impl<'a> Trade<'a> {
     ///
     /// # Panics
     /// When it does not.
-    pub async fn must(&self, province: &str, ask: &Request) -> Response {
+    pub async fn must<T>(&self, province: &str, ask: &Request<T>) -> Response {
         let answer = self.ask(province, ask).await.unwrap_or_else(|error| panic!("{error}"));
         assert!(answer.is_success(), "{} {}: {} {}", ask.method, ask.path, answer.status, answer.body);
         answer
@@ -338,11 +340,8 @@ impl<'a> Trade<'a> {
     /// # Panics
     /// When it is refused.
     pub async fn admit_sp(&self, province: &str, name: &str) -> String {
-        let body = json!({ "name": name, "notice_url": self.country.sp_url(name) });
-        let sp = self
-            .must(province, &Request::post("/v1/sps", body).with_key(format!("sp-{province}-{name}")))
-            .await
-            .expect_text("sp_id");
+        let request = endpoints::admit_sp(name, &self.country.sp_url(name)).with_key(format!("sp-{province}-{name}"));
+        let sp = self.must(province, &request).await.expect_text("sp_id");
         self.record.rows().sps.entry(province.into()).or_default().push(sp.clone());
         sp
     }
@@ -353,22 +352,12 @@ impl<'a> Trade<'a> {
     /// When a step is refused.
     pub async fn publish(&self, province: &str, goods: &Goods<'_>) -> String {
         let key = format!("goods-{province}-{}-{}", goods.sp_id, goods.title.replace(' ', "-"));
-        let body = json!({
-            "sp_id": goods.sp_id, "title": goods.title, "application": "card_sale", "scope": goods.scope,
-            "price": yuan(goods.price), "delivery_deadline_ms": goods.delivery_deadline_ms,
-        });
-        let product =
-            self.must(province, &Request::post("/v1/products", body).with_key(&key[..key.len().min(60)])).await;
-        let product = product.expect_text("product_id");
-        let review = json!({ "decision": "approve" });
-        self.must(
-            province,
-            &Request::post(format!("/v1/products/{product}/review"), review).with_key(format!("r-{product}")),
-        )
-        .await;
-        let publish =
-            Request::post(format!("/v1/products/{product}/publish"), json!({})).with_key(format!("p-{product}"));
-        self.must(province, &publish).await;
+        let mut body = ProductRequest::new(goods.sp_id, goods.title, "card_sale", goods.scope, yuan(goods.price));
+        body.delivery_deadline_ms = Some(goods.delivery_deadline_ms.try_into().expect("a timeout in range"));
+        let upload = endpoints::upload_product(&body).with_key(&key[..key.len().min(60)]);
+        let product = self.must(province, &upload).await.expect_text("product_id");
+        self.must(province, &endpoints::approve_product(&product).with_key(format!("r-{product}"))).await;
+        self.must(province, &endpoints::publish_product(&product).with_key(format!("p-{product}"))).await;
         product
     }
 
@@ -377,13 +366,10 @@ impl<'a> Trade<'a> {
     /// # Panics
     /// When it is refused.
     pub async fn open(&self, province: &str, msisdn: &str, limits: Option<(i64, i64)>) -> String {
-        let mut body = json!({ "msisdn": msisdn, "kind": "virtual", "payment_password": PASSWORD });
-        if let Some((per_payment, daily)) = limits {
-            body["per_payment_limit"] = yuan(per_payment).into();
-            body["daily_limit"] = yuan(daily).into();
-        }
-        let account =
-            self.must(province, &Request::post("/v1/accounts", body).with_key(format!("open-{msisdn}"))).await;
+        let mut body = OpenAccountRequest::new(msisdn, "virtual", PASSWORD);
+        (body.per_payment_limit, body.daily_limit) =
+            limits.map(|(each, daily)| (yuan(each).into(), yuan(daily).into())).unzip();
+        let account = self.must(province, &endpoints::open_account(&body).with_key(format!("open-{msisdn}"))).await;
         let wallet = Wallet {
             account_id: account.expect_text("account_id"),
             province: account.expect_text("home_province"),
@@ -417,8 +403,7 @@ impl<'a> Trade<'a> {
     /// When the subscriber has no account in the record.
     pub async fn top_up(&self, province: &str, msisdn: &str, key: &str, fen: i64) -> Result<Response, String> {
         let account = self.record.rows().wallets[msisdn].account_id.clone();
-        let body = json!({ "method": "cash", "amount": yuan(fen) });
-        let ask = Request::post(format!("/v1/accounts/{account}/top-ups"), body).with_key(key);
+        let ask = endpoints::top_up_in_cash(&account, &yuan(fen)).with_key(key);
         self.run(province, Errand { ask, kind: Kind::TopUp { msisdn: msisdn.into() } }).await
     }
 
@@ -436,8 +421,7 @@ impl<'a> Trade<'a> {
     /// # Errors
     /// When the outcome is unknown.
     pub async fn refund(&self, serving: &str, key: &str, order_id: &str, amount: i64) -> Result<Response, String> {
-        let body = json!({ "amount": yuan(amount), "reason": "buyer asked" });
-        let ask = Request::post(format!("/v1/orders/{order_id}/refunds"), body).with_key(key);
+        let ask = endpoints::refund_order(order_id, &yuan(amount), "buyer asked").with_key(key);
         self.run(serving, Errand { ask, kind: Kind::Refund { order_id: order_id.into(), amount } }).await
     }
 
@@ -446,8 +430,7 @@ impl<'a> Trade<'a> {
     /// # Errors
     /// When the outcome is unknown.
     pub async fn reverse(&self, serving: &str, key: &str, order_id: &str) -> Result<Response, String> {
-        let ask =
-            Request::post(format!("/v1/orders/{order_id}/reversal"), json!({ "reason": "buyer asked" })).with_key(key);
+        let ask = endpoints::reverse_order(order_id, "buyer asked").with_key(key);
         self.run(serving, Errand { ask, kind: Kind::Reversal { order_id: order_id.into() } }).await
     }
 
@@ -462,11 +445,9 @@ impl<'a> Trade<'a> {
         (payer, payee): (&str, &str),
         amount: i64,
     ) -> Result<Response, String> {
-        let body = json!({
-            "payer_msisdn": payer, "payee_msisdn": payee, "amount": yuan(amount), "payment_password": PASSWORD,
-        });
+        let ask = endpoints::make_transfer(payer, payee, &yuan(amount), PASSWORD).with_key(key).cast();
         let kind = Kind::Transfer { payer: payer.into(), payee: payee.into() };
-        self.run(province, Errand { ask: Request::post("/v1/transfers", body).with_key(key), kind }).await
+        self.run(province, Errand { ask, kind }).await
     }
 
     /// Current balance of an account, in fen.
@@ -474,7 +455,7 @@ impl<'a> Trade<'a> {
     /// # Panics
     /// When it can not be read.
     pub async fn balance(&self, province: &str, account: &str) -> i64 {
-        expect_fen(&self.must(province, &Request::get(format!("/v1/accounts/{account}"))).await.expect_text("balance"))
+        expect_fen(&self.must(province, &endpoints::account(account)).await.expect_text("balance"))
     }
 
     /// An order as it is now; waits a moment for it to become final.
@@ -482,7 +463,7 @@ impl<'a> Trade<'a> {
     /// # Errors
     /// When its province does not answer.
     pub async fn order(&self, serving: &str, order: &str, wait_s: u32) -> Result<Response, String> {
-        let ask = Request::get(format!("/v1/orders/{order}")).wait(wait_s);
+        let ask = endpoints::order(order).wait(wait_s);
         self.ask(serving, &ask).await
     }
 }
@@ -496,14 +477,9 @@ pub fn masked(msisdn: &str) -> String {
 /// An order of one piece, paid from the stored-value account.
 #[must_use]
 pub fn purchase(key: &str, msisdn: &str, product: &str, location: Option<&str>) -> Request {
-    let mut body = json!({
-        "msisdn": msisdn, "product_id": product, "quantity": 1, "account_kind": "virtual",
-        "payment_password": PASSWORD, "channel": "web",
-    });
-    if let Some(location) = location {
-        body["location"] = location.into();
-    }
-    Request::post("/v1/orders", body).with_key(key)
+    let (channel, location) = ("web".into(), location.map(Into::into));
+    let body = PlaceOrderRequest { channel, location, ..PlaceOrderRequest::new(msisdn, product, PASSWORD) };
+    endpoints::place_order(&body).with_key(key).cast()
 }
 
 /// The province an order or product id names.

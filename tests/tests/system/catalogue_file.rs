@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use mpss_api_types::Request;
+use mpss_api_types::{Request, endpoints};
 use mpss_tests::country::{NATIONAL, Node};
 use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::trade::{Goods, Trade};
@@ -157,7 +157,7 @@ async fn count_of(trade: Trade<'_>, sp: &str) -> usize {
 /// An SP, and one that is suspended.
 async fn sps(trade: Trade<'_>, name: &str) -> (String, String) {
     let (sp, idle) = (trade.admit_sp("44", name).await, trade.admit_sp("44", &format!("idle-{name}")).await);
-    let suspend = Request::post(format!("/v1/sps/{idle}/suspend"), json!({})).with_key(format!("suspend-{name}"));
+    let suspend = endpoints::suspend_sp(&idle).with_key(format!("suspend-{name}"));
     trade.must("44", &suspend).await;
     (sp, idle)
 }
@@ -264,7 +264,7 @@ fn national_goods_are_shown_while_the_national_platform_is_down() {
         let flight = trade.publish(NATIONAL, &Goods::new(&sp, "flight", "national", 100)).await;
         let train = trade.publish(NATIONAL, &Goods::new(&sp, "train", "national", 100)).await;
         let shown = async |node: &Node| -> Result<Vec<String>, String> {
-            let ask = Request::get("/v1/catalogue?msisdn=18900000001");
+            let ask = endpoints::catalogue("18900000001");
             let answer = trade.client.send_once(&node.url(), &ask).await?;
             let products = answer.body["products"].as_array().ok_or_else(|| answer.body.to_string())?;
             let national = products.iter().filter(|product| product["province"] == NATIONAL);
@@ -284,7 +284,7 @@ fn national_goods_are_shown_while_the_national_platform_is_down() {
         patience::until("the province has copies", TIMEOUT, async || {
             // It counts changes from when every replica can keep copies, which may be after the goods were published.
             let newest = trade.ask(NATIONAL, &Request::get("/v1/national-goods")).await?.body["newest"].clone();
-            let body = trade.ask("44", &Request::get("/v1/catalogue?msisdn=18900000001")).await?.body;
+            let body = trade.ask("44", &endpoints::catalogue("18900000001")).await?.body;
             let all = newest.as_u64() > Some(0) && body["national_upto"] == newest;
             if all { Ok(()) } else { Err(format!("of {newest}: {body}")) }
         })
@@ -301,11 +301,9 @@ fn national_goods_are_shown_while_the_national_platform_is_down() {
         until("both are shown after a restart", vec![flight.clone(), train.clone()]).await;
         national.process.start();
         trade.country.ready(&national).await;
-        trade
-            .must(NATIONAL, &Request::post(format!("/v1/products/{train}/withdraw"), json!({})).with_key("train"))
-            .await;
+        trade.must(NATIONAL, &endpoints::withdraw_product(&train).with_key("train")).await;
         until("the train is gone", vec![flight.clone()]).await;
-        trade.must(NATIONAL, &Request::post(format!("/v1/sps/{sp}/suspend"), json!({})).with_key("airline")).await;
+        trade.must(NATIONAL, &endpoints::suspend_sp(&sp).with_key("airline")).await;
         until("nothing of a suspended SP is shown", Vec::new()).await;
     });
 }

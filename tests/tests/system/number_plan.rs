@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use futures::StreamExt;
-use mpss_api_types::{Request, Response};
+use mpss_api_types::{OpenAccountRequest, Request, Response, endpoints};
 use mpss_tests::fixture::{plan, with_country};
 use mpss_tests::number_table::{self, Row};
 use mpss_tests::seeded::Seeded;
@@ -100,11 +100,8 @@ async fn numbers_outside(trade: Trade<'_>) {
         (number_table::unassigned(&mut seeded), "unknown_number"),
         (number_table::number_in(foreign, &mut seeded), "foreign_operator"),
     ] {
-        let body = json!({ "msisdn": number, "kind": "virtual", "payment_password": "482913" });
-        let answer = trade
-            .ask("44", &Request::post("/v1/accounts", body).with_key(format!("nobody-{number}")))
-            .await
-            .expect("answered");
+        let open = endpoints::open_account(&OpenAccountRequest::new(&number, "virtual", "482913"));
+        let answer = trade.ask("44", &open.with_key(format!("nobody-{number}"))).await.expect("answered");
         assert_eq!((answer.status, answer.code()), (422, code), "{}", answer.body);
     }
 }

@@ -3,13 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mpss_api_types::{Client, Request, Response, yuan};
+use mpss_api_types::{Client, Request, Response, endpoints, yuan};
 use mpss_tests::country::CountryPlan;
 use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::seeded::Seeded;
 use mpss_tests::trade::{Errand, Goods, Kind, PASSWORD, Trade, purchase};
 use mpss_tests::{books, number_table, patience};
-use serde_json::json;
 
 const REQUESTS: usize = 1_000;
 const CONNECTIONS: usize = 50;
@@ -94,8 +93,7 @@ async fn refunds(trade: Trade<'_>, scope: &str, home: &str, location: &str) {
     let amounts: Vec<i64> = (0..REQUESTS).map(|number| 50 + i64::try_from(number * 7 % 101).expect("small")).collect();
     assert!(amounts.iter().sum::<i64>() > PRICE * 3 / 2);
     let asks = amounts.iter().enumerate().map(|(number, amount)| {
-        let body = json!({ "amount": yuan(*amount), "reason": "race" });
-        Request::post(format!("/v1/orders/{order}/refunds"), body).with_key(format!("refund-{scope}-{number}"))
+        endpoints::refund_order(&order, &yuan(*amount), "race").with_key(format!("refund-{scope}-{number}"))
     });
     let answers = race(trade, "44", asks.collect()).await;
     let mut accepted: i64 = 0;
@@ -151,7 +149,7 @@ async fn purchases(trade: Trade<'_>, name: &str, fen: i64, daily: i64, (fits, co
     let ids: BTreeSet<_> = answers.iter().filter(|a| a.is_success()).map(|a| a.expect_text("order_id")).collect();
     assert_eq!(ids.len(), fits, "one order for each purchase");
     let spent = PRICE * i64::try_from(fits).expect("small");
-    let account = trade.must("44", &Request::get(format!("/v1/accounts/{account}"))).await;
+    let account = trade.must("44", &endpoints::account(&account)).await;
     assert_eq!((account.expect_fen("balance"), account.expect_fen("used_today")), (fen - spent, spent));
     books::check(trade).await;
 }
@@ -228,8 +226,7 @@ fn guessing_in_parallel_at_many_nodes_is_not_faster() {
             if number % 2 == 0 {
                 guess(format!("guess-{number}"), &password)
             } else {
-                let body = json!({ "payment_password": password });
-                Request::post(format!("/v1/accounts/{account}/unfreeze"), body).with_key(format!("guess-{number}"))
+                endpoints::unfreeze_account(&account, &password).with_key(format!("guess-{number}")).cast()
             }
         });
         let answers = race(trade, "44", asks.collect()).await;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use mpss_api_types::Request;
+use mpss_api_types::{Request, endpoints};
 use mpss_tests::country::Node;
 use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::rolling::{self, Shop, bought, open_shop};
@@ -105,7 +105,7 @@ fn a_leader_that_stood_still_tells_nothing_old_when_it_goes_on() {
             let frozen = country.leader("44").await;
             let before = trade.balance("44", &account).await;
             frozen.process.freeze();
-            let question = Request::get(format!("/v1/accounts/{account}"));
+            let question = endpoints::account(&account);
             let url = frozen.url();
             let others: Vec<_> = country.urls("44").into_iter().filter(|other| *other != url).collect();
             for turn in 0..5 {

@@ -10,7 +10,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
-use mpss_api_types::{Request, Response, yuan};
+use mpss_api_types::{OpenAccountRequest, Request, Response, endpoints, yuan};
 use mpss_tests::country::{Country, NATIONAL, SeenAt};
 use mpss_tests::fixture::{TIMEOUT, TestDir, plan, prepare};
 use mpss_tests::seeded::Seeded;
@@ -148,15 +148,9 @@ fn order_of(key: &str, msisdn: &str, product: &str, password: &str, more: &Value
 
 /// Opens an account with a password of its own and puts money in.
 async fn open(trade: Trade<'_>, msisdn: &str, password: &str) {
-    let body = json!({ "msisdn": msisdn, "kind": "virtual", "payment_password": password });
-    let account = trade
-        .must("51", &Request::post("/v1/accounts", body).with_key(format!("open-{msisdn}")))
-        .await
-        .expect_text("account_id");
-    let body = json!({ "method": "cash", "amount": yuan(MONEY) });
-    trade
-        .must("51", &Request::post(format!("/v1/accounts/{account}/top-ups"), body).with_key(format!("cash-{msisdn}")))
-        .await;
+    let open = endpoints::open_account(&OpenAccountRequest::new(msisdn, "virtual", password));
+    let account = trade.must("51", &open.with_key(format!("open-{msisdn}"))).await.expect_text("account_id");
+    trade.must("51", &endpoints::top_up_in_cash(&account, &yuan(MONEY)).with_key(format!("cash-{msisdn}"))).await;
 }
 
 async fn bought(trade: Trade<'_>, serving: &str, ask: Request) -> Response {

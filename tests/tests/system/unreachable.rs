@@ -1,7 +1,7 @@
 //! Network partitions between provinces: what is begun is brought to its end when they are back, once, and whoever does
 //! not need them goes on.
 
-use mpss_api_types::{Request, Response, yuan};
+use mpss_api_types::{Response, endpoints, yuan};
 use mpss_tests::country::{NATIONAL, Node};
 use mpss_tests::fixture::{LOST_PAYMENT_TIMEOUT_MS, PAYMENT_TIMEOUT_MS, TIMEOUT, plan, with_country};
 use mpss_tests::seeded::Seeded;
@@ -132,7 +132,7 @@ fn without_the_national_platform_provinces_go_on() {
         assert!(visitor_buys(trade, &scene, "alone-visitor").await.expect("answered").is_success());
         let sent = trade.transfer("44", "alone-transfer", (&scene.local, &scene.visitor), 50).await;
         assert!(sent.expect("answered").is_success());
-        let shown = trade.must("44", &Request::get(format!("/v1/catalogue?msisdn={}", scene.local))).await.body;
+        let shown = trade.must("44", &endpoints::catalogue(&scene.local)).await.body;
         let ids: Vec<_> =
             shown["products"].as_array().expect("products").iter().map(|row| &row["product_id"]).collect();
         assert!(ids.contains(&&json!(scene.for_locals)), "{shown}");
@@ -194,7 +194,7 @@ fn a_transfer_that_can_not_be_credited_comes_back() {
         assert!(sent.is_success(), "{}", sent.body);
         let id = sent.expect_text("transfer_id");
         patience::until("the money is back", TIMEOUT, async || {
-            let now = trade.must("44", &Request::get(format!("/v1/transfers/{id}"))).await.body;
+            let now = trade.must("44", &endpoints::transfer(&id)).await.body;
             if now["status"] == "returned" { Ok(()) } else { Err(now.to_string()) }
         })
         .await;

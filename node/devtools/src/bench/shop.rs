@@ -1,15 +1,15 @@
 //! Products of the benchmark: one for each of so many SPs.
 
-use mpss_api_types::yuan;
-use serde_json::json;
+use mpss_api_types::{ProductRequest, endpoints, yuan};
 
 use super::PRICE;
 use super::http1::ID_BYTES;
 use super::processes::Province;
 use crate::command_line::Failure;
+use crate::products::put_on_sale;
 
 /// No order of the bench may run into its delivery deadline while the outbox is behind, in ms.
-const DELIVERY_DEADLINE_MS: u64 = 600_000;
+const DELIVERY_DEADLINE_MS: u32 = 600_000;
 
 /// Products on sale.
 pub(super) struct Shop {
@@ -34,22 +34,14 @@ pub(super) async fn open_for(province: &Province, count: u32, scope: &str) -> Re
     let leader = province.leader().await?.place.url();
     let doors = [leader];
     let mut shop = Shop { products: Vec::new(), sps: Vec::new() };
-    let must = async |path: &str, body: serde_json::Value| {
-        let answer = province.caller.post(&doors, path, &body).await?;
-        if answer.is_success() { Ok(answer) } else { Err(Failure::start(format!("{path}: {answer}"))) }
-    };
     for number in 0..count {
         let notice_url = format!("{}/sps/bench-{count}-{number}/notices", province.map.sp_url());
         let sp =
-            must("/v1/sps", json!({ "name": format!("SP {number} of {count}"), "notice_url": notice_url })).await?;
-        let sp = sp.text("sp_id").to_owned();
-        let product = json!({
-            "sp_id": sp, "title": "bench", "application": "pay_per_use", "scope": scope,
-            "price": yuan(PRICE), "delivery_deadline_ms": DELIVERY_DEADLINE_MS,
-        });
-        let product = must("/v1/products", product).await?.text("product_id").to_owned();
-        must(&format!("/v1/products/{product}/review"), json!({ "decision": "approve" })).await?;
-        must(&format!("/v1/products/{product}/publish"), json!({})).await?;
+            province.caller.call(&doors, &endpoints::admit_sp(&format!("SP {number} of {count}"), &notice_url)).await?;
+        let sp = sp["sp_id"].as_str().unwrap_or_default().to_owned();
+        let mut product = ProductRequest::new(&sp, "bench", "pay_per_use", scope, yuan(PRICE));
+        product.delivery_deadline_ms = Some(DELIVERY_DEADLINE_MS);
+        let product = put_on_sale(&province.caller, &doors, &product).await?;
         let id = product.as_bytes().try_into();
         shop.products.push(id.map_err(|_| Failure::start(format!("{product:?} is no product id")))?);
         shop.sps.push(sp);

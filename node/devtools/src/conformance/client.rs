@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mpss_api::development;
-use mpss_api_types::{Client, Response};
+use mpss_api_types::{Client, Request, Response};
 use serde_json::{Value, json};
 
 use crate::command_line::Failure;
@@ -41,13 +41,13 @@ impl SandboxClient {
     /// Sets what becomes of the next requests of the SP, or of what it is told.
     pub(super) async fn play(&self, what: &str, manner: Value) -> Result<(), Failure> {
         let path = format!("/sandbox/{what}");
-        done(&path, self.caller.put(std::slice::from_ref(&self.url), &path, &manner).await?).map(|_| ())
+        done(&path, self.send(Request::put(&path, manner)).await?).map(|_| ())
     }
 
     /// Exchanges after a number, and the number of the last.
     pub(super) async fn seen(&self, after: u64) -> Result<(Vec<Exchange>, u64), Failure> {
         let path = format!("/sandbox/seen?after={after}");
-        let answer = done(&path, self.get(&path).await?)?;
+        let answer = done(&path, self.send(Request::get(&path)).await?)?;
         let exchanges = serde_json::from_value(answer.body["exchanges"].clone());
         let exchanges = exchanges.map_err(|error| Failure::start(format!("{path}: {error}")))?;
         Ok((exchanges, answer.body["last"].as_u64().unwrap_or(after)))
@@ -56,16 +56,12 @@ impl SandboxClient {
     /// Tells the SP once more of these orders, in some manner: its status, and its answer.
     pub(super) async fn tell(&self, orders: &[String], manner: &str) -> Result<(u64, Value), Failure> {
         let body = json!({ "orders": orders, "as": manner });
-        let answer = done("/sandbox/notices", self.post("/sandbox/notices", &body).await?)?;
+        let answer = done("/sandbox/notices", self.send(Request::post("/sandbox/notices", body)).await?)?;
         Ok((answer.body["status"].as_u64().unwrap_or_default(), answer.body["answer"].clone()))
     }
 
-    pub(super) async fn get(&self, path: &str) -> Result<Response, Failure> {
-        Ok(self.caller.get(std::slice::from_ref(&self.url), path).await?)
-    }
-
-    pub(super) async fn post(&self, path: &str, body: &Value) -> Result<Response, Failure> {
-        Ok(self.caller.post(std::slice::from_ref(&self.url), path, body).await?)
+    pub(super) async fn send<T>(&self, request: Request<T>) -> Result<Response, Failure> {
+        Ok(self.caller.send(std::slice::from_ref(&self.url), &request).await?)
     }
 
     /// Gives a task to whoever drives the SP.

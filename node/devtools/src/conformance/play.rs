@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use mpss_api_types::{PlaceOrderRequest, endpoints};
 use serde_json::{Value, json};
 
 use super::cases::{Case, Play};
@@ -163,11 +164,8 @@ impl Run {
     async fn buy(&mut self) -> Result<String, Failure> {
         let msisdn = &self.buyers[self.bought % self.buyers.len()];
         self.bought += 1;
-        let body = json!({
-            "msisdn": msisdn, "product_id": self.product, "quantity": 1, "account_kind": "virtual",
-            "payment_password": self.password, "channel": "app",
-        });
-        let answer = self.client.post("/v1/orders", &body).await?;
+        let purchase = endpoints::place_order(&PlaceOrderRequest::new(msisdn, &self.product, &self.password));
+        let answer = self.client.send(purchase).await?;
         if answer.is_success() {
             Ok(answer.text("order_id").to_owned())
         } else {
@@ -179,7 +177,7 @@ impl Run {
     async fn comes_to(&self, order: &str, status: &str) -> Result<(), Halt> {
         let end = Instant::now() + self.patience;
         loop {
-            let now = self.client.get(&format!("/v1/orders/{order}")).await?.text("status").to_owned();
+            let now = self.client.send(endpoints::order(order)).await?.text("status").to_owned();
             if now == status {
                 return Ok(());
             }
@@ -265,8 +263,7 @@ impl Run {
 
     async fn cancel(&mut self) -> Passed {
         let order = self.own_order().await?;
-        let body = json!({ "reason": "conformance" });
-        let answer = self.client.post(&format!("/v1/orders/{order}/reversal"), &body).await?;
+        let answer = self.client.send(endpoints::reverse_order(&order, "conformance")).await?;
         if !answer.is_success() {
             return Err(Failure::start(format!("a reversal in the sandbox: {answer}")).into());
         }
@@ -335,7 +332,7 @@ impl Run {
         let task = json!({ "task": "refund", "order_id": order, "amount": PART });
         self.give(task, &format!("refund {PART} of {order}"), printer).await?;
         self.asks(from, &format!("/v1/sp/orders/{order}/refunds"), 1).await?;
-        let refunded = self.client.get(&format!("/v1/orders/{order}")).await?.text("refunded").to_owned();
+        let refunded = self.client.send(endpoints::order(&order)).await?.text("refunded").to_owned();
         if refunded == PART {
             Ok(format!("{order}, {refunded} refunded"))
         } else {

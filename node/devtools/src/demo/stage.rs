@@ -6,9 +6,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use mpss_api::development;
-use mpss_api_types::{Client, Request, Response, fen, yuan};
+use mpss_api_types::{
+    Client, OpenAccountRequest, OrderResponse, PlaceOrderRequest, Request, Response, endpoints, fen, yuan,
+};
 use mpss_domain::{Msisdn, ProvinceId};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::cast::{Cast, PASSWORD, Person};
 use super::nation::Nation;
@@ -107,17 +109,12 @@ impl<'a> Purchase<'a> {
         if self.account == "virtual" { self.cost() } else { 0 }
     }
 
-    /// Request body.
-    pub(crate) fn body(&self, msisdn: Msisdn) -> Value {
-        let mut body = json!({
-            "msisdn": msisdn.to_string(), "product_id": self.product.id, "quantity": self.quantity,
-            "account_kind": self.account, "payment_password": self.password, "channel": "app",
-        });
-        if let Some((number, fen)) = self.bill {
-            body["bill_number"] = number.into();
-            body["bill_amount"] = yuan(fen).into();
-        }
-        body
+    /// Returns the request with which `msisdn` makes this purchase.
+    pub(crate) fn request(&self, msisdn: Msisdn) -> Request<OrderResponse> {
+        let (bill_number, bill_amount) = self.bill.map(|(number, fen)| (number.into(), yuan(fen).into())).unzip();
+        let (msisdn, quantity, account_kind) = (msisdn.to_string(), self.quantity, Some(self.account.into()));
+        let single = PlaceOrderRequest::new(&msisdn, &self.product.id, self.password);
+        endpoints::place_order(&PlaceOrderRequest { quantity, account_kind, bill_number, bill_amount, ..single })
     }
 
     fn told(&self) -> String {
@@ -275,19 +272,17 @@ impl<'p> Stage<'p> {
         limits: Option<(i128, i128)>,
     ) -> Result<(), Failure> {
         let (who, doors) = (Self::who(person), self.doors(person.home));
-        let mut body = json!({ "msisdn": person.msisdn.to_string(), "kind": "virtual", "payment_password": PASSWORD });
-        if let Some((per_payment, daily)) = limits {
-            body["per_payment_limit"] = yuan(per_payment).into();
-            body["daily_limit"] = yuan(daily).into();
-        }
-        let answer = self.caller.post(&doors, "/v1/accounts", &body).await?;
+        let msisdn = person.msisdn.to_string();
+        let mut body = OpenAccountRequest::new(&msisdn, "virtual", PASSWORD);
+        (body.per_payment_limit, body.daily_limit) =
+            limits.map(|(each, daily)| (yuan(each).into(), yuan(daily).into())).unzip();
+        let answer = self.caller.send(&doors, &endpoints::open_account(&body)).await?;
         let Some(answer) = self.must(&who, "opens an account", answer) else { return Ok(()) };
         let account = answer.text("account_id").to_owned();
         let wallet = Wallet { account: account.clone(), home: person.home, balance: 0, texts: 1 };
         self.wallets.insert(person.msisdn, wallet);
         let limits = (answer.text("per_payment_limit").to_owned(), answer.text("daily_limit").to_owned());
-        let body = json!({ "method": "cash", "amount": yuan(cash) });
-        let topped = self.caller.post(&doors, &format!("/v1/accounts/{account}/top-ups"), &body).await?;
+        let topped = self.caller.send(&doors, &endpoints::top_up_in_cash(&account, &yuan(cash))).await?;
         let took = answer.elapsed + topped.elapsed;
         if self.must(&who, "tops up", topped).is_some() {
             self.moved(person.msisdn, cash, 1);
@@ -309,15 +304,12 @@ impl<'p> Stage<'p> {
 
     /// Tries a purchase.
     pub(crate) async fn tries(&self, msisdn: Msisdn, purchase: Purchase<'_>) -> Result<Response, Failure> {
-        Ok(self.caller.post(&self.doors(purchase.place()), "/v1/orders", &purchase.body(msisdn)).await?)
+        Ok(self.caller.send(&self.doors(purchase.place()), &purchase.request(msisdn)).await?)
     }
 
     /// An order in its final status.
     pub(crate) async fn settled(&self, order: &Bought) -> Result<Response, Failure> {
-        Ok(self
-            .caller
-            .send(&self.doors(order.place), &Request::get(format!("/v1/orders/{}", order.id)).wait(FINAL_WAIT_S))
-            .await?)
+        Ok(self.caller.send(&self.doors(order.place), &endpoints::order(&order.id).wait(FINAL_WAIT_S)).await?)
     }
 
     /// A purchase that must be paid and delivered.

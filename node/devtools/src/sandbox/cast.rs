@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mpss_api_types::{Client, Response};
+use mpss_api_types::{Client, OpenAccountRequest, ProductRequest, Request, Response, endpoints};
 use mpss_domain::ProvinceId;
 use mpss_routing::{national_plan, subscribers_of};
 use serde_json::{Value, json};
@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use crate::command_line::Failure;
 use crate::demo::payout_account;
 use crate::demo::place::pepper;
+use crate::products::put_on_sale;
 
 /// Everybody's payment password.
 pub(super) const PASSWORD: &str = "482913";
@@ -21,7 +22,7 @@ const PRICE: &str = "1.00";
 const RICH: &str = "900.00";
 const POOR: &str = "0.10";
 /// Delivery deadline of the product: a day, in ms.
-const DELIVERY_MS: u64 = 86_400_000;
+const DELIVERY_MS: u32 = 86_400_000;
 /// The name of the SP's key.
 const KEY: &str = "sandbox";
 
@@ -58,39 +59,31 @@ impl Cast {
 
 /// Has everybody come to the province at `nodes`; the sandbox itself is at `url`.
 pub(super) async fn play_in(caller: &Client, nodes: &[String], url: &str) -> Result<Cast, Failure> {
-    let done = async |path: &str, body: Value| must(path, caller.post(nodes, path, &body).await?);
-    let sp = json!({ "name": "沙箱商户", "notice_url": format!("{url}{NOTICES_PATH}") });
-    let sp = done("/v1/sps", sp).await?.text("sp_id").to_owned();
+    let done = async |request: Request| must(&request.path, caller.send(nodes, &request).await?);
+    let sp = done(endpoints::admit_sp("沙箱商户", &format!("{url}{NOTICES_PATH}"))).await?.text("sp_id").to_owned();
     let secret = pepper();
     let key = json!({ "key_id": KEY, "algorithm": "hmac-sha256", "secret": secret });
-    let key_id = done(&format!("/v1/sps/{sp}/keys"), key).await?.text("signature_key_id").to_owned();
-    let product = json!({
-        "sp_id": sp, "title": "沙箱商品", "application": "pay_per_use", "scope": "local", "price": PRICE,
-        "delivery_deadline_ms": DELIVERY_MS,
-    });
-    let product = done("/v1/products", product).await?.text("product_id").to_owned();
-    let review = json!({ "decision": "approve" });
-    done(&format!("/v1/products/{product}/review"), review).await?;
-    done(&format!("/v1/products/{product}/publish"), json!({})).await?;
+    let key_id = done(Request::post(format!("/v1/sps/{sp}/keys"), key)).await?.text("signature_key_id").to_owned();
+    let mut product = ProductRequest::new(&sp, "沙箱商品", "pay_per_use", "local", PRICE);
+    product.delivery_deadline_ms = Some(DELIVERY_MS);
+    let product = put_on_sale(caller, nodes, &product).await?;
     let plan = national_plan();
     let mut numbers = subscribers_of(&plan, home());
     let mut subscribers = BTreeMap::new();
     for (answer, count, money) in SUBSCRIBERS {
         let those: Vec<String> = numbers.by_ref().take(count).map(|number| number.to_string()).collect();
         for msisdn in &those {
-            let account = json!({
-                "msisdn": msisdn, "kind": "virtual", "payment_password": PASSWORD, "daily_limit": "5000.00",
-            });
-            let account = done("/v1/accounts", account).await?.text("account_id").to_owned();
-            let cash = json!({ "method": "cash", "amount": money });
-            done(&format!("/v1/accounts/{account}/top-ups"), cash).await?;
+            let mut account = OpenAccountRequest::new(msisdn, "virtual", PASSWORD);
+            account.daily_limit = Some("5000.00".into());
+            let account = caller.call(nodes, &endpoints::open_account(&account)).await?;
+            done(endpoints::top_up_in_cash(&account.account_id, money)).await?;
         }
         subscribers.insert(answer, those);
     }
     if let Some(answer) = payout_account::enter(caller, nodes, &sp).await? {
         must("the SP's bank account", answer)?;
     }
-    let shown = must("GET /v1/keys", caller.get(nodes, "/v1/keys").await?)?.body;
+    let shown = done(Request::get("/v1/keys")).await?.body;
     // An SP needs those of notices.
     let platform_keys =
         shown["keys"].as_array().into_iter().flatten().filter(|key| key["status"] != "certifies").cloned().collect();

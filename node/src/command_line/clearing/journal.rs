@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
 use jiff::Timestamp;
-use mpss_api_types::{Client, Request, fen};
+use mpss_api_types::{Client, Request, endpoints, fen};
 use mpss_domain::{OrderId, ProvinceId};
 use serde_json::Value;
 
@@ -72,7 +72,7 @@ impl Journal {
 
     /// Returns the status of an order that this province serves, or the error code.
     pub(super) async fn status_of(&self, order: OrderId) -> Result<String, Failure> {
-        let answer = self.caller.get(&self.urls, &format!("/v1/orders/{order}")).await?;
+        let answer = self.caller.send(&self.urls, &endpoints::order(&order.to_string())).await?;
         Ok(if answer.is_success() { answer.text("status") } else { answer.code() }.to_owned())
     }
 

@@ -1,6 +1,6 @@
 //! Subscribers with one account each, and what is in it as the system that holds the money says.
 
-use mpss_api_types::{Request, yuan};
+use mpss_api_types::{OpenAccountRequest, Request, endpoints, yuan};
 use mpss_tests::fixture::TIMEOUT;
 use mpss_tests::outside::{Contents, DOOR_KEY, Purse};
 use mpss_tests::patience;
@@ -103,7 +103,7 @@ impl Payer {
 
     /// No order uses the account any more.
     pub(crate) async fn has_nothing_open(&self, trade: Trade<'_>) -> Result<(), String> {
-        let body = trade.must(self.home, &Request::get(format!("/v1/accounts/{}", self.account))).await.body;
+        let body = trade.must(self.home, &endpoints::account(&self.account)).await.body;
         if body["open_orders"] == 0 { Ok(()) } else { Err(format!("{}: open orders in {body}", self.msisdn)) }
     }
 
@@ -117,11 +117,8 @@ impl Payer {
 
 /// Opens an account whose money is outside; its id.
 async fn open_outside(trade: Trade<'_>, home: &str, msisdn: &str, kind: &str) -> String {
-    let body = json!({ "msisdn": msisdn, "kind": kind, "payment_password": PASSWORD });
-    trade
-        .must(home, &Request::post("/v1/accounts", body).with_key(format!("open-{msisdn}")))
-        .await
-        .expect_text("account_id")
+    let request = endpoints::open_account(&OpenAccountRequest::new(msisdn, kind, PASSWORD));
+    trade.must(home, &request.with_key(format!("open-{msisdn}"))).await.expect_text("account_id")
 }
 
 /// Has a card bound from the bank's side and confirmed with the code of the text (product §5, 6.1.2).

@@ -1,7 +1,7 @@
 //! Top-ups by recharge card (product §2): the card is set aside at the recharge platform and then used, once, and one
 //! account gets what it is worth.
 
-use mpss_api_types::Request;
+use mpss_api_types::{Request, endpoints};
 use mpss_tests::rail_table::{Outcome, PRICE};
 use mpss_tests::trade::{Trade, province_of};
 use serde_json::json;
@@ -63,7 +63,7 @@ pub(crate) async fn look(trade: Trade<'_>, order: &str, wait_s: u32) -> Result<S
             statuses.push(id.to_owned());
             continue;
         }
-        let ask = Request::get(format!("/v1/top-ups/{id}")).wait(wait_s);
+        let ask = endpoints::top_up(id).wait(wait_s);
         let body = trade.ask(province_of(id), &ask).await?.body;
         let status = body["status"].as_str().unwrap_or_default();
         seen.rests &= matches!(status, "credited" | "refused");
@@ -91,7 +91,7 @@ pub(crate) async fn goods(trade: Trade<'_>, cell: &Cell) -> GoodsSeen {
 /// Writes down whom it was credited to, as the top-ups say.
 pub(crate) async fn note(trade: Trade<'_>, order: &str) {
     for id in order.split(AND).filter(|id| !id.starts_with("refused")) {
-        let body = trade.must(province_of(id), &Request::get(format!("/v1/top-ups/{id}"))).await;
+        let body = trade.must(province_of(id), &endpoints::top_up(id)).await;
         if body.expect_text("status") == "credited" {
             trade.record.note_recharged(&body.expect_text("msisdn"), body.expect_fen("amount"));
         }

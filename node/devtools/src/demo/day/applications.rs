@@ -1,7 +1,7 @@
 //! Applications with rules of their own: a bill is paid once, a card is shown to its buyer, a code opens a gate
 //! once, a ticket lets one in.
 
-use mpss_api_types::{Response, fen, yuan};
+use mpss_api_types::{Response, endpoints, fen, yuan};
 use serde_json::{Value, json};
 
 use super::Shelf;
@@ -18,8 +18,7 @@ pub(super) async fn bill(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Fai
     let (local, payee) = (stage.cast.local.clone(), stage.cast.crowd[0].clone());
     let (who, doors) = (Stage::who(&local), stage.doors(shelf.power.place));
     let number = format!("E-2026-10-{BILL_FEN:06}");
-    let path = format!("/v1/products/{}/bill?number={number}", shelf.power.id);
-    let asked = stage.caller.get(&doors, &path).await?;
+    let asked = stage.caller.send(&doors, &endpoints::bill(&shelf.power.id, &number)).await?;
     let Some(asked) = stage.must(&who, "asks what a bill comes to", asked) else { return Ok(()) };
     if (asked.text("status"), fen(asked.text("amount"))) != ("due", Some(BILL_FEN)) {
         stage.bad(&who, format!("bill {number} must be due with {}: {asked}", yuan(BILL_FEN)));
@@ -50,13 +49,12 @@ pub(super) async fn cards(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Fa
 
     let Some(order) = stage.buys(&local, Purchase::of(&shelf.game_card, 1)).await? else { return Ok(()) };
     stage.may_not_buy(&other, Purchase::of(&shelf.game_card, 1), "out_of_stock").await?;
-    let path = format!("/v1/orders/{}/cards", order.id);
-    let by = |person: &crate::demo::cast::Person| json!({ "msisdn": person.msisdn.to_string() });
-    let refused = stage.session_of(&other).await?.post(&doors, &path, &by(&other)).await?;
+    let by = |person: &crate::demo::cast::Person| endpoints::reveal_cards(&order.id, &person.msisdn.to_string());
+    let refused = stage.session_of(&other).await?.send(&doors, &by(&other)).await?;
     stage.refused(&Stage::who(&other), "wants to see the card", "order_not_found", &refused);
     let buyer = stage.session_of(&local).await?;
-    let first = buyer.post(&doors, &path, &by(&local)).await?;
-    let again = buyer.post(&doors, &path, &by(&local)).await?;
+    let first = buyer.send(&doors, &by(&local)).await?;
+    let again = buyer.send(&doors, &by(&local)).await?;
     let (Some(first), Some(again)) = (stage.must(&who, "looks", first), stage.must(&who, "looks again", again)) else {
         return Ok(());
     };
@@ -67,8 +65,7 @@ pub(super) async fn cards(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Fa
     } else {
         stage.bad(&who, format!("must see the card twice: {first} {again}"));
     }
-    let reason = json!({ "reason": "changed my mind" });
-    let answer = stage.caller.post(&doors, &format!("/v1/orders/{}/reversal", order.id), &reason).await?;
+    let answer = stage.caller.send(&doors, &endpoints::reverse_order(&order.id, "changed my mind")).await?;
     stage.refused("客服", "wants to reverse it", "card_shown", &answer);
     Ok(())
 }
@@ -81,8 +78,7 @@ pub(super) async fn gate(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Fai
     let local = stage.cast.local.clone();
     let (who, doors) = (Stage::who(&local), stage.doors(shelf.metro.place));
     let Some(account) = stage.wallets.get(&local.msisdn).map(|wallet| wallet.account.clone()) else { return Ok(()) };
-    let body = json!({ "payment_password": PASSWORD, "amount": yuan(AT_MOST) });
-    let issued = stage.caller.post(&doors, &format!("/v1/accounts/{account}/payment-codes"), &body).await?;
+    let issued = stage.caller.send(&doors, &endpoints::issue_payment_code(&account, &yuan(AT_MOST), PASSWORD)).await?;
     let Some(issued) = stage.must(&who, "asks for a payment code", issued) else { return Ok(()) };
     let code = issued.text("payment_code").to_owned();
     let what =
@@ -116,8 +112,8 @@ pub(super) async fn tickets(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), 
     let local = stage.cast.local.clone();
     let (who, doors) = (Stage::who(&local), stage.doors(shelf.play.place));
     let Some(order) = stage.buys(&local, Purchase::of(&shelf.play, 2)).await? else { return Ok(()) };
-    let path = format!("/v1/orders/{}/tickets?msisdn={}", order.id, local.msisdn);
-    let shown = stage.session_of(&local).await?.get(&doors, &path).await?;
+    let request = endpoints::tickets(&order.id, &local.msisdn.to_string());
+    let shown = stage.session_of(&local).await?.send(&doors, &request).await?;
     let Some(shown) = stage.must(&who, "looks at the tickets", shown) else { return Ok(()) };
     let codes: Vec<String> =
         list(&shown.body["tickets"]).filter_map(|ticket| ticket["code"].as_str()).map(str::to_owned).collect();

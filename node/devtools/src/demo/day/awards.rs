@@ -1,6 +1,6 @@
 //! A bet wins: the prize comes out of the SP's pool, once.
 
-use mpss_api_types::yuan;
+use mpss_api_types::{endpoints, yuan};
 use serde_json::json;
 
 use super::Shelf;
@@ -41,8 +41,7 @@ pub(super) async fn play(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Fai
     }
     let other = stage.caller.post(&doors, "/v1/awards", &award("D-2")).await?;
     stage.refused("南粤彩票", "awards the bet under another number", "already_awarded", &other);
-    let reason = json!({ "reason": "changed my mind" });
-    let answer = stage.caller.post(&doors, &format!("/v1/orders/{}/reversal", bet.id), &reason).await?;
+    let answer = stage.caller.send(&doors, &endpoints::reverse_order(&bet.id, "changed my mind")).await?;
     stage.refused("客服", "wants to reverse the bet", "order_awarded", &answer);
     Ok(())
 }

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use futures::stream::{FuturesUnordered, StreamExt};
-use mpss_api_types::{Client, Response};
+use mpss_api_types::{Client, OrderResponse, Request, Response};
 use tokio::sync::watch;
 
 use super::{Shelf, province};
@@ -41,7 +41,7 @@ pub(super) async fn leader_killed(stage: &mut Stage<'_>, shelf: &Shelf) -> Resul
                 caller: stage.caller.clone(),
                 person: person.clone(),
                 doors: stage.doors(guangdong),
-                body: Purchase::of(&shelf.lottery, 1).body(person.msisdn),
+                request: Purchase::of(&shelf.lottery, 1).request(person.msisdn),
                 acknowledged: acknowledged.clone(),
                 reached: reached.clone(),
             };
@@ -84,7 +84,7 @@ struct Buyer {
     caller: Client,
     person: Person,
     doors: Vec<String>,
-    body: serde_json::Value,
+    request: Request<OrderResponse>,
     acknowledged: Arc<AtomicUsize>,
     reached: watch::Sender<bool>,
 }
@@ -97,7 +97,7 @@ impl Buyer {
             // Any node will do; each time another is asked first.
             let doors = self.doors.len();
             self.doors.rotate_left(round % doors);
-            let answer = self.caller.post(&self.doors, "/v1/orders", &self.body).await?;
+            let answer = self.caller.send(&self.doors, &self.request).await?;
             bought.push((self.person.clone(), answer));
             if self.acknowledged.fetch_add(1, Ordering::Relaxed) + 1 >= BEFORE_THE_KILL {
                 self.reached.send_replace(true);

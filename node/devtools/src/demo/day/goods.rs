@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mpss_api_types::yuan;
+use mpss_api_types::{ProductRequest, endpoints, yuan};
 use mpss_domain::ProvinceId;
 use serde_json::json;
 
@@ -20,7 +20,7 @@ struct Offer {
     application: &'static str,
     scope: &'static str,
     price: i128,
-    delivery_deadline_ms: u64,
+    delivery_deadline_ms: u32,
 }
 
 /// How the simulated SP `late-kitchen` must not answer in time, in ms.
@@ -80,34 +80,27 @@ async fn put_on_sale(stage: &mut Stage<'_>, offer: &Offer) -> Result<Option<Prod
     let doors = stage.doors(offer.place);
     let notice_url = format!("{}/sps/{}/notices", stage.nation.map().sp_url(), stage.of_day(offer.sp));
     let mut took = Duration::ZERO;
-    let body = json!({ "name": offer.sp_name, "notice_url": notice_url });
-    let admitted = stage.caller.post(&doors, "/v1/sps", &body).await?;
+    let admitted = stage.caller.send(&doors, &endpoints::admit_sp(offer.sp_name, &notice_url)).await?;
     took += admitted.elapsed;
     let Some(admitted) = stage.must(offer.sp_name, "is admitted", admitted) else { return Ok(None) };
     let account = payout_account::enter(&stage.caller, &doors, admitted.text("sp_id")).await?;
     if account.is_some_and(|answer| stage.must(offer.sp_name, "names its bank account", answer).is_none()) {
         return Ok(None);
     }
-    let body = json!({
-        "sp_id": admitted.text("sp_id"), "title": offer.title, "application": offer.application, "scope": offer.scope,
-        "price": yuan(offer.price), "delivery_deadline_ms": offer.delivery_deadline_ms,
-    });
-    let uploaded = stage.caller.post(&doors, "/v1/products", &body).await?;
+    let mut body =
+        ProductRequest::new(admitted.text("sp_id"), offer.title, offer.application, offer.scope, yuan(offer.price));
+    body.delivery_deadline_ms = Some(offer.delivery_deadline_ms);
+    let uploaded = stage.caller.send(&doors, &endpoints::upload_product(&body)).await?;
     took += uploaded.elapsed;
     let Some(uploaded) = stage.must(offer.sp_name, "uploads", uploaded) else { return Ok(None) };
     let id = uploaded.text("product_id").to_owned();
-    let review = format!("/v1/products/{id}/review");
+    let review = endpoints::approve_product(&id);
     if offer.scope == "local" && offer.sp == "lotto" {
-        let body = json!({ "decision": "approve" });
-        let answer = stage.caller.with_token("dev-reviewer").post(&doors, &review, &body).await?;
+        let answer = stage.caller.with_token("dev-reviewer").send(&doors, &review).await?;
         stage.refused(offer.sp_name, "reviews its own upload", "decided_by_maker", &answer);
     }
-    let steps = [
-        (review, json!({ "decision": "approve" }), "is reviewed"),
-        (format!("/v1/products/{id}/publish"), json!({}), "is published"),
-    ];
-    for (path, body, what) in steps {
-        let answer = stage.caller.post(&doors, &path, &body).await?;
+    for (request, what) in [(review, "is reviewed"), (endpoints::publish_product(&id), "is published")] {
+        let answer = stage.caller.send(&doors, &request).await?;
         took += answer.elapsed;
         if stage.must(offer.title, what, answer).is_none() {
             return Ok(None);

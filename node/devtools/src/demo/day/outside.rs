@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use mpss_api_types::{Request, Response, yuan};
+use mpss_api_types::{OpenAccountRequest, Request, Response, endpoints, yuan};
 use serde_json::json;
 
 use super::{Shelf, province};
@@ -23,10 +23,11 @@ pub(super) async fn phone_bill(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(
     stage.scene("通信账户", "Communication account: charged to the phone bill by the ISMP");
     let local = stage.cast.local.clone();
     let (who, doors) = (Stage::who(&local), stage.doors(local.home));
-    let body = json!({ "msisdn": local.msisdn.to_string(), "kind": "communication", "payment_password": PASSWORD });
+    let request =
+        endpoints::open_account(&OpenAccountRequest::new(&local.msisdn.to_string(), "communication", PASSWORD));
     let begun = Instant::now();
     let opened = loop {
-        let answer = stage.caller.post(&doors, "/v1/accounts", &body).await?;
+        let answer = stage.caller.send(&doors, &request).await?;
         if answer.code() != "not_yet" || begun.elapsed() > RULES_MAX {
             break answer;
         }

@@ -2,9 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use mpss_api_types::yuan;
+use mpss_api_types::{endpoints, yuan};
 use mpss_domain::ProvinceId;
-use serde_json::json;
 
 use super::{Shelf, province};
 use crate::command_line::Failure;
@@ -48,17 +47,14 @@ pub(super) async fn transfer(stage: &mut Stage<'_>) -> Result<(), Failure> {
     stage.scene("手机转账", "Transfer between provinces");
     let (payer, payee) = (stage.cast.local.clone(), stage.cast.payee.clone());
     let who = Stage::who(&payer);
-    let body = json!({
-        "payer_msisdn": payer.msisdn.to_string(), "payee_msisdn": payee.msisdn.to_string(),
-        "amount": yuan(AMOUNT), "payment_password": PASSWORD,
-    });
+    let request =
+        endpoints::make_transfer(&payer.msisdn.to_string(), &payee.msisdn.to_string(), &yuan(AMOUNT), PASSWORD);
     let doors = stage.doors(payer.home);
     let begun = Instant::now();
-    let answer = stage.caller.post(&doors, "/v1/transfers", &body).await?;
+    let answer = stage.caller.send(&doors, &request).await?;
     let Some(answer) = stage.must(&who, "sends money", answer) else { return Ok(()) };
-    let path = format!("/v1/transfers/{}", answer.text("transfer_id"));
     loop {
-        let now = stage.caller.get(&doors, &path).await?;
+        let now = stage.caller.send(&doors, &endpoints::transfer(answer.text("transfer_id"))).await?;
         if now.text("status") == "completed" {
             break;
         }
@@ -83,7 +79,7 @@ async fn visible_goods(stage: &mut Stage<'_>) -> Result<(), Failure> {
         (stage.cast.local.clone(), "体彩大乐透", "机场贵宾厅"),
         (stage.cast.traveller.clone(), "机场贵宾厅", "体彩大乐透"),
     ] {
-        let answer = stage.caller.get(&doors, &format!("/v1/catalogue?msisdn={}", person.msisdn)).await?;
+        let answer = stage.caller.send(&doors, &endpoints::catalogue(&person.msisdn.to_string())).await?;
         let who = Stage::who(&person);
         let Some(answer) = stage.must(&who, "looks at the catalogue", answer) else { continue };
         let products = answer.body["products"].as_array().cloned().unwrap_or_default();

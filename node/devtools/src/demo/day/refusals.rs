@@ -1,7 +1,6 @@
 //! One decline for each common reason. Nothing moves in any of them, which the books show at the end.
 
-use mpss_api_types::Request;
-use serde_json::json;
+use mpss_api_types::endpoints;
 
 use super::{Shelf, province};
 use crate::command_line::Failure;
@@ -48,10 +47,7 @@ async fn wrong_passwords(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Fai
 
 async fn suspended_sp(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Failure> {
     let doors = stage.doors(shelf.closed_shop.place);
-    let product = stage.caller.get(&doors, &format!("/v1/products/{}", shelf.closed_shop.id)).await?;
-    let Some(product) = stage.must("停业商店", "is looked up", product) else { return Ok(()) };
-    let path = format!("/v1/sps/{}/suspend", product.text("sp_id"));
-    let answer = stage.caller.post(&doors, &path, &json!({})).await?;
+    let answer = stage.caller.send(&doors, &endpoints::suspend_sp(&shelf.closed_shop.sp)).await?;
     let Some(answer) = stage.must("停业商店", "is suspended", answer) else { return Ok(()) };
     stage.good("停业商店", "is suspended by the operator", None, answer.elapsed);
     let local = stage.cast.local.clone();
@@ -63,22 +59,22 @@ async fn same_request_twice(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), 
     let local = stage.cast.local.clone();
     let (who, doors, key) = (Stage::who(&local), stage.doors(shelf.lottery.place), stage.caller.key());
     let one = Purchase::of(&shelf.lottery, 1);
-    let body = one.body(local.msisdn);
-    let first = stage.caller.send(&doors, &Request::post("/v1/orders", &body).with_key(&key)).await?;
+    let request = one.request(local.msisdn).with_key(&key);
+    let first = stage.caller.send(&doors, &request).await?;
     let Some(first) = stage.must(&who, "buys 体彩大乐透", first) else { return Ok(()) };
     let order = crate::demo::stage::Bought { id: first.text("order_id").to_owned(), place: shelf.lottery.place };
     stage.orders.push(order.clone());
     stage.moved(local.msisdn, -one.cost(), 1);
     stage.settled(&order).await?;
-    let again = stage.caller.send(&doors, &Request::post("/v1/orders", &body).with_key(&key)).await?;
+    let again = stage.caller.send(&doors, &request).await?;
     if again.is_success() && again.replayed && again.text("order_id") == order.id {
         let what = "buys 体彩大乐透, sends the same request again: the same order, paid once";
         stage.good(&who, what, Some(-one.cost()), first.elapsed + again.elapsed);
     } else {
         stage.bad(&who, format!("the same request again must answer {} as replayed, and is {again}", order.id));
     }
-    let other = Purchase::of(&shelf.lottery, 3).body(local.msisdn);
-    let answer = stage.caller.send(&doors, &Request::post("/v1/orders", &other).with_key(&key)).await?;
+    let other = Purchase::of(&shelf.lottery, 3).request(local.msisdn).with_key(key);
+    let answer = stage.caller.send(&doors, &other).await?;
     stage.refused(&who, "uses that request id for ×3", "duplicate_request", &answer);
     Ok(())
 }

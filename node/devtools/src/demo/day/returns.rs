@@ -1,6 +1,6 @@
 //! Money that comes back: goods not delivered, a partial refund, and a refund into a frozen account.
 
-use mpss_api_types::yuan;
+use mpss_api_types::{endpoints, yuan};
 use serde_json::json;
 
 use super::{Shelf, province};
@@ -29,9 +29,8 @@ pub(super) async fn partial_refund(stage: &mut Stage<'_>, lounge: Option<Bought>
     let traveller = stage.cast.traveller.clone();
     let Some(order) = lounge else { return Ok(()) };
     refund(stage, &traveller, &order, PART, "partly_refunded").await?;
-    let path = format!("/v1/orders/{}/refunds", order.id);
-    let body = json!({ "amount": yuan(TOO_MUCH), "reason": "more than is left" });
-    let answer = stage.caller.post(&stage.doors(order.place), &path, &body).await?;
+    let request = endpoints::refund_order(&order.id, &yuan(TOO_MUCH), "more than is left");
+    let answer = stage.caller.send(&stage.doors(order.place), &request).await?;
     stage.refused("白云机场", &format!("refunds {} more", yuan(TOO_MUCH)), "refund_exceeds_paid", &answer);
     Ok(())
 }
@@ -45,9 +44,8 @@ pub(super) async fn refund(
 ) -> Result<(), Failure> {
     let who = Stage::who(buyer);
     let doors = stage.doors(order.place);
-    let body = json!({ "amount": yuan(amount), "reason": "buyer asked" });
     let begun = std::time::Instant::now();
-    let answer = stage.caller.post(&doors, &format!("/v1/orders/{}/refunds", order.id), &body).await?;
+    let answer = stage.caller.send(&doors, &endpoints::refund_order(&order.id, &yuan(amount), "buyer asked")).await?;
     if stage.must(&who, "gets a refund", answer).is_none() {
         return Ok(());
     }
@@ -77,8 +75,7 @@ pub(super) async fn frozen_account(stage: &mut Stage<'_>, shelf: &Shelf, card: O
     let careful = stage.cast.careful.clone();
     let (who, doors) = (Stage::who(&careful), stage.doors(careful.home));
     let Some(account) = stage.wallets.get(&careful.msisdn).map(|wallet| wallet.account.clone()) else { return Ok(()) };
-    let password = json!({ "payment_password": PASSWORD });
-    let answer = stage.caller.post(&doors, &format!("/v1/accounts/{account}/freeze"), &password).await?;
+    let answer = stage.caller.send(&doors, &endpoints::freeze_account(&account, PASSWORD, None)).await?;
     let Some(answer) = stage.must(&who, "freezes the account", answer) else { return Ok(()) };
     stage.moved(careful.msisdn, 0, 1);
     stage.good(&who, "freezes the account", None, answer.elapsed);
@@ -87,7 +84,7 @@ pub(super) async fn frozen_account(stage: &mut Stage<'_>, shelf: &Shelf, card: O
     if let Some(order) = card {
         refund(stage, &careful, &order, shelf.phone_card.price, "refunded").await?;
     }
-    let answer = stage.caller.post(&doors, &format!("/v1/accounts/{account}/unfreeze"), &password).await?;
+    let answer = stage.caller.send(&doors, &endpoints::unfreeze_account(&account, PASSWORD)).await?;
     let Some(answer) = stage.must(&who, "thaws the account", answer) else { return Ok(()) };
     stage.moved(careful.msisdn, 0, 1);
     stage.good(&who, "thaws the account", None, answer.elapsed);

@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use mpss_api_types::{Client, yuan};
+use mpss_api_types::{Client, PlaceOrderRequest, endpoints, yuan};
 use mpss_domain::ProvinceId;
-use serde_json::json;
 
 use super::super::cast::{Cast, PASSWORD, Person};
 use super::super::place::Map;
@@ -45,15 +44,12 @@ pub(super) async fn go_on(map: Map, cast: Cast, wares: Vec<Ware>, caller: Client
 }
 
 async fn buys(map: &Map, caller: &Client, buyer: &Person, ware: &Ware) -> Deal {
-    let body = json!({
-        "msisdn": buyer.msisdn.to_string(), "product_id": ware.id, "quantity": 1, "account_kind": "virtual",
-        "payment_password": PASSWORD, "channel": "app",
-    });
+    let purchase = endpoints::place_order(&PlaceOrderRequest::new(&buyer.msisdn.to_string(), &ware.id, PASSWORD));
     let doors = map.urls(ware.place);
-    let mut answer = caller.post(&doors, "/v1/orders", &body).await;
+    let mut answer = caller.send(&doors, &purchase).await;
     if answer.as_ref().is_ok_and(|answer| answer.code() == "insufficient_funds") {
         top_up(map, caller, buyer).await;
-        answer = caller.post(&doors, "/v1/orders", &body).await;
+        answer = caller.send(&doors, &purchase).await;
     }
     let (refused, took) = match answer {
         Ok(answer) if answer.is_success() => (None, answer.elapsed),
@@ -66,12 +62,8 @@ async fn buys(map: &Map, caller: &Client, buyer: &Person, ware: &Ware) -> Deal {
 /// Cash at an agent. When it does not come about the purchase says so.
 async fn top_up(map: &Map, caller: &Client, buyer: &Person) {
     let doors = map.urls(buyer.home);
-    let Ok(subscriber) = caller.get(&doors, &format!("/v1/subscribers/{}", buyer.msisdn)).await else { return };
-    let accounts = subscriber.body["accounts"].as_array().into_iter().flatten();
-    let wallet =
-        accounts.filter(|account| account["kind"] == "virtual").find_map(|account| account["account_id"].as_str());
-    if let Some(account) = wallet {
-        let body = json!({ "method": "cash", "amount": yuan(TOP_UP) });
-        let _ = caller.post(&doors, &format!("/v1/accounts/{account}/top-ups"), &body).await;
+    let Ok(subscriber) = caller.call(&doors, &endpoints::subscriber(&buyer.msisdn.to_string())).await else { return };
+    if let Some(wallet) = subscriber.accounts.iter().find(|account| account.kind == "virtual") {
+        let _ = caller.send(&doors, &endpoints::top_up_in_cash(&wallet.account_id, &yuan(TOP_UP))).await;
     }
 }

@@ -1,12 +1,12 @@
 //! The merchant whose person signs in at the demo: goods with small prices, so that people can buy all day.
 
-use mpss_api_types::{Client, yuan};
+use mpss_api_types::{Client, ProductRequest, yuan};
 use mpss_domain::ProvinceId;
-use serde_json::json;
 
 use super::super::nation::Nation;
 use super::super::place::SP_PROVINCE;
 use crate::command_line::Failure;
+use crate::products::put_on_sale;
 
 /// Something that people go on buying.
 #[derive(Debug, Clone)]
@@ -33,18 +33,7 @@ pub(super) async fn open(nation: &Nation, caller: &Client) -> Result<Vec<Ware>, 
         ("凉茶", "pay_per_use", "local", 350),
         ("白云山缆车", "ticketing", "roaming", 1_200),
     ] {
-        let body = json!({
-            "sp_id": sp, "title": title, "application": application, "scope": scope, "price": yuan(price),
-        });
-        let uploaded = caller.post(&doors, "/v1/products", &body).await?;
-        let id = uploaded.text("product_id").to_owned();
-        let path = format!("/v1/products/{id}");
-        let approve = json!({ "decision": "approve" });
-        let reviewed = caller.post(&doors, &format!("{path}/review"), &approve).await?;
-        let published = caller.post(&doors, &format!("{path}/publish"), &json!({})).await?;
-        if let Some(refused) = [uploaded, reviewed, published].iter().find(|answer| !answer.is_success()) {
-            return Err(Failure::start(format!("{title} is not on sale: {refused}")));
-        }
+        let id = put_on_sale(caller, &doors, &ProductRequest::new(sp, title, application, scope, yuan(price))).await?;
         wares.push(Ware { id, title, place, price, for_visitors: scope == "roaming" });
     }
     Ok(wares)
