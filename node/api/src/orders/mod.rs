@@ -8,6 +8,7 @@ use axum::response::Response;
 use mpss_api_types::{OrderResponse, PlaceOrderRequest, RefundOrderRequest, ReverseOrderRequest};
 use mpss_core::request_error::RequestError;
 use mpss_core::serving::{PlaceOrder, PurchaseKind};
+use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::Name;
 use mpss_domain::command;
 use mpss_domain::fulfilment::bills::Bill;

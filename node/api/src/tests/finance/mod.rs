@@ -71,9 +71,9 @@ impl Told {
     /// The body, which is as the document describes this schema.
     #[track_caller]
     fn a(&self, schema: &str) -> Value {
-        let document = document::described();
+        let document = openapi::described();
         assert!(document["components"]["schemas"][schema].is_object(), "{schema}");
-        document::fits(&document, &document["components"]["schemas"][schema], &self.json(), schema);
+        openapi::fits(&document, &document["components"]["schemas"][schema], &self.json(), schema);
         self.json()
     }
 
