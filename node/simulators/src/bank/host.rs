@@ -431,7 +431,8 @@ fn original_key(data: &OriginalData) -> Key {
 
 #[cfg(test)]
 mod tests {
-    use mpss_gateways::bank::iso8583::{Pan, ProcessingCode, TimeOfDay};
+    use mpss_gateways::bank::iso8583::{ProcessingCode, TimeOfDay};
+    use mpss_secrets::pan::Pan;
 
     use super::*;
 
