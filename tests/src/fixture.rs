@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures::FutureExt;
 
 use crate::binary;
-use crate::country::{Country, CountryPlan, NATIONAL};
+use crate::country::{Country, NATIONAL, Plan, production_plan};
 use crate::trade::{Record, Trade};
 
 /// Timeout for an event that must happen. It detects a hang and says nothing about speed.
@@ -18,37 +18,35 @@ pub const PAYMENT_TIMEOUT_MS: u64 = 600_000;
 /// so only the timeout ends its order. A test that uses this value must accept a reversal of any unpaid order.
 pub const LOST_PAYMENT_TIMEOUT_MS: u64 = 10_000;
 
-/// Returns a plan with `replicas` nodes in each of `provinces` and one national node.
+/// Returns a [production plan](production_plan) with `replicas` nodes in each of `provinces` and one national node.
 ///
-/// Rate limits are off and timeouts are long, so that a busy machine changes no outcome. A test of a limit or a timeout
-/// overrides that setting.
+/// Timeouts are long, so that a busy machine changes no outcome. A test of a timeout overrides that setting.
 #[must_use]
-pub fn plan(provinces: &[&str], replicas: u64) -> CountryPlan {
-    CountryPlan::new(binary::mpss(), provinces, replicas)
+pub fn plan(provinces: &[&str], replicas: u64) -> Plan {
+    production_plan(binary::mpss(), provinces, replicas)
         .replicas(NATIONAL, 1)
-        .setting("door", "subscriber_requests_per_second = 0")
-        .setting("door", "header_deadline_ms = 15000")
-        .setting("replication", "propose_deadline_ms = 12000")
-        .setting("replication", "heartbeat_ms = 400")
-        .setting("replication", "election_min_ms = 1500")
-        .setting("replication", "election_max_ms = 2500")
+        .set("door.header_deadline_ms = 15000")
+        .set("replication.propose_deadline_ms = 12000")
+        .set("replication.heartbeat_ms = 400")
+        .set("replication.election_min_ms = 1500")
+        .set("replication.election_max_ms = 2500")
         // Slow responses must not open the circuit breaker, which reverses new orders for that province.
-        .setting("dispatch", "circuit_failures = 1000")
+        .set("dispatch.circuit_failures = 1000")
         // Segments are preallocated; the default is 64 MiB.
-        .setting("replication", "segment_bytes = 1048576")
+        .set("replication.segment_bytes = 1048576")
 }
 
 /// Starts a country, runs `test` against it, and stops it.
 ///
 /// # Panics
 /// When the country does not start or `test` panics. The end of each node's log is printed and all files are kept.
-pub fn with_country(plan: CountryPlan, test: impl AsyncFnOnce(Trade<'_>)) {
+pub fn with_country(plan: Plan, test: impl AsyncFnOnce(Trade<'_>)) {
     let directory = TestDir::create();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
-    let country = Country::placed(plan.folder(directory.path()));
+    let country = Country::create(Some(directory.path()), plan);
     let record = Record::default();
     let run = Box::pin(async {
-        country.found(&|_, node| node.listens()).await;
+        country.start_with(&|_, node| node.addresses()).await;
         let trade = Trade::new(&country, &record);
         prepare(trade).await;
         test(trade).await;

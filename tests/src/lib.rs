@@ -1,7 +1,7 @@
 //! Support for the system tests, and the list of decoders that are fuzzed.
 //!
 //! ```text
-//!  fixture ─▶ country ─▶ process (mpss serve, mpss simulate) ─▶ binary, ports, reaper
+//!  fixture ─▶ country ─▶ launcher (mpss-devtools) ─▶ nodes and simulators
 //!    │
 //!    └──────▶ trade ─▶ client ─▶ HTTP ─▶ nodes        books: reconciles all nodes afterwards
 //! ```
@@ -18,5 +18,5 @@ pub mod rail_table;
 pub mod rolling;
 
 pub use mpss_simulations::processes::{
-    books, country, deliveries, number_table, outside, patience, ports, process, reaper, seeded, trade,
+    books, clock, country, deliveries, number_table, outside, patience, ports, process, reaper, seeded, trade,
 };

@@ -1,4 +1,4 @@
-//! The development tools of `mpss`: `demo`, `bench`, `sandbox`, `sp-conformance` and `simulate`.
+//! The development tools of `mpss`: `demo`, `bench`, `sandbox`, `sp-conformance` and `simulate`, and their [`launcher`].
 //!
 //! This crate depends on the server, never the reverse. The deployed binary is built without it (`docs/BUILDING.md`).
 
@@ -6,6 +6,7 @@ mod bench;
 mod command_line;
 mod conformance;
 mod demo;
+pub mod launcher;
 mod products;
 mod sandbox;
 

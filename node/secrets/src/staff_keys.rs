@@ -58,7 +58,13 @@ pub fn digest(secret: &str) -> SecretDigest {
 
 /// Generates a token, `mpss_44_…`. For secret scanners, it ends with the first four bytes of the SHA-256 of the rest.
 pub fn draw_token(province: ProvinceId, random: &dyn Random) -> String {
-    with_checksum(&format!("mpss_{province}_{}", draw::<20>(random)))
+    token_from(province, &draw::<20>(random))
+}
+
+/// Formats `secret` as a token of `province`, with its checksum.
+#[must_use]
+pub fn token_from(province: ProvinceId, secret: &str) -> String {
+    with_checksum(&format!("mpss_{province}_{secret}"))
 }
 
 /// Returns `true` if `text` ends with a valid token checksum.

@@ -45,8 +45,16 @@ impl Nodes {
     /// # Errors
     /// Fails if the HTTP client cannot be built.
     pub(super) fn new(urls: &[String], key: Vec<u8>) -> Result<Self, reqwest::Error> {
-        let client =
-            reqwest::Client::builder().tls_certs_only([]).no_proxy().tcp_nodelay(true).timeout(TIMEOUT).build()?;
+        Self::with_http(reqwest::Client::builder().tls_certs_only([]), urls, key)
+    }
+
+    /// Like [`Nodes::new`], with the TLS settings of `http`.
+    pub(super) fn with_http(
+        http: reqwest::ClientBuilder,
+        urls: &[String],
+        key: Vec<u8>,
+    ) -> Result<Self, reqwest::Error> {
+        let client = http.no_proxy().tcp_nodelay(true).timeout(TIMEOUT).build()?;
         let urls = urls.iter().map(|url| url.trim_end_matches('/').to_owned()).collect();
         Ok(Self { client, urls, last: AtomicUsize::new(0), key: SharedKey::new(key) })
     }

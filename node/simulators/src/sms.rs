@@ -25,8 +25,10 @@ use super::nodes::{Heard, Nodes};
 use super::remembered::Remembered;
 
 mod account;
+mod smpp;
 
 pub use account::{AccountState, Message, SmscAccount, SubmitFault};
+pub use smpp::serve_smpp;
 
 /// Maximum number of message ids kept for deduplication.
 const MESSAGES_MAX: usize = 1_000_000;

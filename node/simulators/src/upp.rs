@@ -159,8 +159,21 @@ impl UppSimulator {
     /// # Errors
     /// Fails if the HTTP client cannot be built.
     pub fn new(seed: u64, urls: &[String], key: Vec<u8>) -> Result<Self, reqwest::Error> {
+        Self::with_http(reqwest::Client::builder().tls_certs_only([]), seed, urls, key)
+    }
+
+    /// Like [`UppSimulator::new`], with the TLS settings of `http`.
+    ///
+    /// # Errors
+    /// Fails if the HTTP client cannot be built.
+    pub fn with_http(
+        http: reqwest::ClientBuilder,
+        seed: u64,
+        urls: &[String],
+        key: Vec<u8>,
+    ) -> Result<Self, reqwest::Error> {
         let accounts = UppAccounts::new(seed, key.clone());
-        let nodes = Nodes::new(urls, key)?;
+        let nodes = Nodes::with_http(http, urls, key)?;
         Ok(Self { book: Arc::default(), temper: Arc::new(Temper::new(seed)), accounts, nodes: Arc::new(nodes) })
     }
 

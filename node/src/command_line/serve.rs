@@ -36,9 +36,9 @@ pub trait Extension {
         system
     }
 
-    /// Called once the node runs. Returns additional fields for the ready file.
-    fn on_start(&mut self, _context: &Context) -> Result<Vec<(&'static str, String)>, Failure> {
-        Ok(Vec::new())
+    /// Called once the node runs.
+    fn on_start(&mut self, _context: &Context) -> Result<(), Failure> {
+        Ok(())
     }
 }
 
@@ -100,7 +100,7 @@ async fn serve(
     let _explains = tokio::spawn(waiting::explain(others.clone(), node.context().replica.clone(), shared.clone()));
     let other_secrets = secrets::watch(others, node.context().replica.clone(), shared, folders);
     let _notes = tokio::spawn(note_event(node.context().clone(), "start"));
-    let extra_fields = extension.on_start(node.context())?;
+    extension.on_start(node.context())?;
     if let Some(path) = &arguments.ready_file {
         let mut ready = json!({
             "pid": std::process::id(), "province": province, "node": number,
@@ -109,9 +109,6 @@ async fn serve(
         });
         for (name, url) in &doors {
             ready[format!("{name}_url")] = url.as_str().into();
-        }
-        for (name, value) in extra_fields {
-            ready[name] = value.into();
         }
         ready_file::write(path, &ready)?;
     }

@@ -313,7 +313,7 @@ impl FaultInjector<'_> {
         let _guard = self.watch.take([node.name().to_owned()]);
         let pid = node.process.pid().ok_or_else(|| format!("{} does not run", node.name()))?;
         let seen_before = mentions(&node, IO_ERROR);
-        let log = self.country().folder().join(format!("{}.strace", node.name()));
+        let log = self.country().dir().join(format!("{}.strace", node.name()));
         let nth = 1 + strike.dice / 2 % SYNCS_BEFORE_MAX;
         let injection = Injection::attach(pid, nth, &log).await?;
         let failed = patience::asked(&format!("a sync of {} fails", node.name()), SYNC_TIMEOUT, async || {

@@ -24,7 +24,7 @@ use tokio::task::AbortHandle;
 
 use super::caller;
 use super::proxy::{Link, Passed, Weather};
-use crate::processes::country::{Node, SeenAt};
+use crate::processes::country::{Addresses, Node};
 use crate::processes::ports;
 use crate::processes::seeded::Seeded;
 
@@ -62,10 +62,10 @@ impl Network {
     /// # Panics
     /// If no port is available, or if called outside a tokio runtime.
     #[must_use]
-    pub fn seen(self: &Arc<Self>, caller: &Node, callee: &Node) -> SeenAt {
+    pub fn seen(self: &Arc<Self>, caller: &Node, callee: &Node) -> Addresses {
         let own = (caller.province != callee.province).then(|| caller.name().to_owned());
         let proxy = |address| self.proxy(own.clone(), callee, address);
-        SeenAt { public: proxy(callee.public), peer: proxy(callee.peer), raft: proxy(callee.raft) }
+        Addresses { public: proxy(callee.public), peer: proxy(callee.peer), raft: proxy(callee.raft) }
     }
 
     /// Returns the link from one machine to another.

@@ -22,7 +22,7 @@ use super::schedule::Schedule;
 use super::watch::Watch;
 use super::workload::{self, Market, Person, sp_of};
 use super::{positions, sync_errors};
-use crate::processes::country::{Country, CountryPlan};
+use crate::processes::country::{Country, Plan, UNLIMITED_SUBSCRIBERS, production_plan};
 use crate::processes::seeded::Seeded;
 use crate::processes::trade::{Record, Trade};
 use crate::processes::{books, deliveries, patience};
@@ -77,18 +77,14 @@ impl ChaosPlan {
         Blow::ALL.into_iter().filter(wanted).collect()
     }
 
-    fn country(&self) -> CountryPlan {
+    fn country(&self) -> Plan {
         let provinces: Vec<&str> = self.provinces.iter().map(String::as_str).collect();
-        let plan = CountryPlan::new(&self.mpss, &provinces, self.replicas)
-            .setting("door", "subscriber_requests_per_second = 0")
-            .setting("replication", &format!("segment_bytes = {SEGMENT_BYTES}"))
-            .setting("replication", &format!("snapshot_log_bytes = {SNAPSHOT_LOG_BYTES}"))
-            .setting("replication", "snapshot_interval_ms = 20000")
-            .setting("replication", "digest_interval_entries = 100");
-        match &self.data_dir {
-            Some(dir) => plan.folder(dir),
-            None => plan,
-        }
+        production_plan(&self.mpss, &provinces, self.replicas)
+            .set(UNLIMITED_SUBSCRIBERS)
+            .set(format!("replication.segment_bytes = {SEGMENT_BYTES}"))
+            .set(format!("replication.snapshot_log_bytes = {SNAPSHOT_LOG_BYTES}"))
+            .set("replication.snapshot_interval_ms = 20000")
+            .set("replication.digest_interval_entries = 100")
     }
 }
 
@@ -119,10 +115,10 @@ async fn execute(plan: &ChaosPlan) -> Result<ChaosReport, String> {
     let bar = ProgressBar::new(plan.seconds)
         .with_style(ProgressStyle::with_template("{elapsed:>4} {bar:20} {msg}").expect("the template is valid"));
     bar.set_message("nodes start");
-    let country = Country::placed(plan.country());
+    let country = Country::create(plan.data_dir.as_deref(), plan.country());
     let disks = disks(plan, &country)?;
     let network = Arc::new(Network::between(country.nodes(), plan.seed));
-    country.found(&|caller, callee| network.seen(caller, callee)).await;
+    country.start_with(&|caller, callee| network.seen(caller, callee)).await;
 
     bar.set_message("accounts are opened");
     let (record, seeded) = (Record::default(), Seeded::new(plan.seed));
@@ -132,7 +128,7 @@ async fn execute(plan: &ChaosPlan) -> Result<ChaosReport, String> {
     let began_at_ms = SystemTime::UNIX_EPOCH.elapsed().map_or(0, |age| u64::try_from(age.as_millis()).unwrap_or(0));
     let (history, watch, fault_report) = (History::default(), Watch::default(), Mutex::new(FaultReport::default()));
     let contradictions = Mutex::new(Vec::new());
-    let workload_client = workload::caller();
+    let workload_client = workload::caller(&country);
     let chaos = Chaos { plan, market: &market, network: &network, disks: &disks, history: &history, watch: &watch };
     let struck = chaos.strike(trade.with(&workload_client), &fault_report, &contradictions, &bar).await;
     let struck_ms = ms(history.now());

@@ -5,12 +5,11 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use mpss_api::development;
 use mpss_api_types::{Client, Request, Response, endpoints, yuan};
 use serde_json::{Value, json};
 
 use super::history::{Event, History, Outcome};
-use crate::processes::country::NATIONAL;
+use crate::processes::country::{Country, NATIONAL};
 use crate::processes::number_table;
 use crate::processes::seeded::Seeded;
 use crate::processes::trade::{Errand, Goods, Kind, PASSWORD, Trade, purchase};
@@ -128,8 +127,8 @@ struct PastRequest {
 
 /// Returns an HTTP client with the workload's short timeout per attempt.
 #[must_use]
-pub fn caller() -> Client {
-    development::client("test").recording().with_attempt_timeout(ATTEMPT_TIMEOUT)
+pub fn caller(country: &Country) -> Client {
+    country.new_client("workload").recording().with_attempt_timeout(ATTEMPT_TIMEOUT)
 }
 
 impl<'a> Person<'a> {

@@ -1,11 +1,12 @@
 //! Reconciliation of a test run: expected balances are computed from what was acknowledged and compared with what every
 //! province says.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::StreamExt;
 use mpss_api_types::{Request, expect_fen, yuan};
+use mpss_devtools::launcher::Ledgers;
 use serde_json::Value;
 
 use super::trade::{Bought, Rows, Trade, is_final};
@@ -80,128 +81,25 @@ pub async fn compare(trade: Trade<'_>) -> (Findings, Vec<String>) {
     findings.in_wallets = by_province.values().sum();
     wrong.extend(statements_differ(trade, &orders).await);
 
-    let mut books = BTreeMap::new();
-    for province in trade.country.provinces() {
-        let (balance, replicas) = match agreed(trade, &province).await {
-            Ok(agreed) => agreed,
-            Err(why) => {
-                wrong.push(why);
-                continue;
-            }
-        };
-        findings.replicas += replicas;
-        wrong.extend(unbalanced(&province, &balance));
-        let in_wallets = credit_of(&balance, |name| name == "wallets");
+    let ledgers = Ledgers::settled(trade.country, REST_BOUND).await;
+    findings.replicas = ledgers.replicas;
+    wrong.extend(ledgers.violations());
+    for (province, books) in &ledgers.books {
+        let province = province.to_string();
+        let in_wallets = -books.balance(|name| name == "wallets");
         let must = by_province.get(&province).copied().unwrap_or(0);
         if in_wallets != i128::from(must) {
             wrong.push(format!("{province}: the books hold {in_wallets} fen for subscribers, accounts hold {must}"));
         }
-        let owed = credit_of(&balance, |name| name.starts_with("sp_payable:"));
-        let earned: i64 = orders
-            .iter()
-            .filter(|(id, _)| trade::province_of(id) == province)
-            .map(|(_, order)| kept_by_sp(order))
-            .sum();
+        let owed = -books.balance(|name| name.starts_with("sp_payable:"));
+        let earned: i64 =
+            orders.iter().filter(|(id, _)| trade::province_of(id) == province).map(|(_, order)| cost(order)).sum();
         if owed != i128::from(earned) {
             wrong.push(format!("{province}: the books owe SPs {owed} fen, orders say {earned}"));
         }
-        books.insert(province, balance);
     }
-    wrong.extend(clearing_differs(&books));
     wrong.append(&mut trade.record.rows().contradictions);
     (findings, wrong)
-}
-
-/// The trial balance of one province, the same at all its replicas.
-///
-/// # Panics
-/// When replicas that stand at the same log entry do not agree, or they never stand at the same one.
-pub async fn replicas_agree(trade: Trade<'_>, province: &str) -> (Value, usize) {
-    agreed(trade, province).await.unwrap_or_else(|why| panic!("{why}"))
-}
-
-async fn agreed(trade: Trade<'_>, province: &str) -> Result<(Value, usize), String> {
-    let mut seen: BTreeMap<u64, (String, Value)> = BTreeMap::new();
-    patience::asked(&format!("{province}: all replicas stand at one log entry"), REST_BOUND, async || {
-        let mut positions = BTreeSet::new();
-        let nodes = trade.country.nodes_of(province);
-        for node in nodes.iter().filter(|node| node.process.runs()) {
-            let answer = trade.client.send_once(&node.url(), &Request::get("/v1/trial-balance")).await?;
-            if answer.status != 200 {
-                return Err(format!("{}: {} {}", node.process.name(), answer.status, answer.body));
-            }
-            let position = answer.body["log_index"].as_u64().expect("a log position");
-            let digest = answer.expect_text("digest");
-            let (first, _) = seen.entry(position).or_insert_with(|| (digest.clone(), answer.body.clone()));
-            if *first != digest {
-                return Ok(Err(format!("{}: another digest at log entry {position}", node.name())));
-            }
-            positions.insert(position);
-        }
-        match positions.iter().collect::<Vec<_>>()[..] {
-            [one] => Ok(Ok((seen[one].1.clone(), nodes.len()))),
-            _ => Err(format!("they stand at {positions:?}")),
-        }
-    })
-    .await?
-}
-
-/// Imbalances in one province's trial balance.
-#[must_use]
-pub fn unbalanced(province: &str, balance: &Value) -> Vec<String> {
-    let lines = balance["accounts"].as_array().map(Vec::as_slice).unwrap_or_default();
-    let sum = |side: &str| -> i128 { lines.iter().map(|line| amount(&line[side])).sum() };
-    let told = |side: &str| amount(&balance[side]);
-    let mut wrong = Vec::new();
-    if told("debits") != told("credits") {
-        wrong.push(format!("{province}: debits {} and credits {} differ", balance["debits"], balance["credits"]));
-    }
-    for (lines, total) in [("debit", "debits"), ("credit", "credits")] {
-        if sum(lines) != told(total) {
-            wrong.push(format!("{province}: the {lines} column sums to {}, {total} says {}", sum(lines), told(total)));
-        }
-    }
-    wrong
-}
-
-/// Where two provinces' books about each other do not cancel out.
-#[must_use]
-pub fn clearing_differs(books: &BTreeMap<String, Value>) -> Vec<String> {
-    let owes = |from: &str, to: &str| {
-        credit_of(&books[from], |name| name == format!("due_to:{to}") || name == format!("due_from:{to}"))
-    };
-    let mut wrong = Vec::new();
-    for (a, balance) in books {
-        for line in balance["accounts"].as_array().into_iter().flatten() {
-            let name = line["name"].as_str().unwrap_or_default();
-            if let Some(other) = name.strip_prefix("due_to:").or_else(|| name.strip_prefix("due_from:"))
-                // The UPP is no province.
-                && other != "upp"
-                && !books.contains_key(other)
-            {
-                wrong.push(format!("{a}: books about {other}, which is not in this country"));
-            }
-        }
-        for b in books.keys().filter(|b| *b > a) {
-            let (ours, theirs) = (owes(a, b), owes(b, a));
-            if ours + theirs != 0 {
-                wrong.push(format!("{a} owes {b} {ours} fen, {b} owes {a} {theirs} fen: they do not cancel out"));
-            }
-        }
-    }
-    wrong
-}
-
-/// Credit less debit of the accounts with these names, in fen.
-#[must_use]
-pub fn credit_of(balance: &Value, named: impl Fn(&str) -> bool) -> i128 {
-    let lines = balance["accounts"].as_array().map(Vec::as_slice).unwrap_or_default();
-    let ours = lines.iter().filter(|line| line["name"].as_str().is_some_and(&named));
-    ours.map(|line| amount(&line["credit"]) - amount(&line["debit"])).sum()
-}
-
-fn amount(value: &Value) -> i128 {
-    expect_fen(value.as_str().unwrap_or_else(|| panic!("{value} is no amount"))).into()
 }
 
 /// Sends again what nobody answered, until it is answered.
@@ -315,10 +213,6 @@ fn cost(order: &Value) -> i64 {
     }
 }
 
-fn kept_by_sp(order: &Value) -> i64 {
-    cost(order)
-}
-
 /// What every wallet must hold, in fen: all that came in less all that went out.
 fn expected_balances(
     rows: &Rows,
@@ -411,35 +305,4 @@ pub async fn statement(trade: Trade<'_>, province: &str, account: &str) -> (Vec<
 
 fn with_history(trade: Trade<'_>, about: &str, what: &str) -> String {
     format!("{what}\n{}", trade.client.attempts().about(about))
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    fn books(lines: &[(&str, &str, &str)], debits: &str, credits: &str) -> Value {
-        let lines: Vec<_> =
-            lines.iter().map(|(name, debit, credit)| json!({"name": name, "debit": debit, "credit": credit})).collect();
-        json!({"accounts": lines, "debits": debits, "credits": credits})
-    }
-
-    #[test]
-    fn sums_that_do_not_hold_are_found() {
-        let good = [("wallets", "1.00", "5.00"), ("agent_cash", "5.00", "1.00")];
-        assert!(unbalanced("44", &books(&good, "6.00", "6.00")).is_empty());
-        assert_eq!(unbalanced("44", &books(&good, "6.01", "6.00")).len(), 2);
-        assert_eq!(unbalanced("44", &books(&good[..1], "6.00", "6.00")).len(), 2);
-    }
-
-    #[test]
-    fn clearing_that_does_not_cancel_out_is_found() {
-        let ours = books(&[("due_to:51", "1.00", "3.00")], "", "");
-        let theirs = |due| books(&[("due_from:44", due, "1.00")], "", "");
-        let both = |due| BTreeMap::from([("44".to_owned(), ours.clone()), ("51".to_owned(), theirs(due))]);
-        assert!(clearing_differs(&both("3.00")).is_empty());
-        assert_eq!(clearing_differs(&both("2.99")).len(), 1);
-        assert_eq!(clearing_differs(&BTreeMap::from([("44".to_owned(), ours.clone())])).len(), 1);
-    }
 }

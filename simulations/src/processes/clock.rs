@@ -7,10 +7,8 @@
 use std::sync::LazyLock;
 use std::time::UNIX_EPOCH;
 
-/// Environment variable from which `mpss serve` and `mpss simulate` read the offset.
-pub const OFFSET_VARIABLE: &str = "MPSS_TEST_CLOCK_OFFSET_MS";
 /// 2026-11-23T12:00:00+08:00, in ms since 1970.
-const START_MS: i64 = 1_795_406_400_000;
+pub(super) const START_MS: i64 = 1_795_406_400_000;
 
 /// Returns business time minus system time, in ms. The value is the same for the lifetime of this process.
 #[must_use]

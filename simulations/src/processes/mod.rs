@@ -1,14 +1,13 @@
-//! A country of real processes on real sockets, driven as a caller would.
+//! Test harness for a cluster of real processes, shared by the system tests and `mpss-chaos`.
 //!
 //! ```text
-//!  country, outside ─▶ process (mpss serve, mpss simulate) ─▶ program, ports, reaper
+//!  country, outside ─▶ launcher (mpss-devtools) ─▶ nodes and simulators
 //!
-//!  trade ─▶ client ─▶ HTTP ─▶ nodes        books: what must be true of all of them afterwards
+//!  trade ─▶ API client ─▶ nodes        books: reconciles what was acknowledged with all nodes afterwards
 //! ```
 //!
-//! Nothing here waits for a fixed time: everything asks again, with a growing pause, until what it
-//! waits for has happened or its bound is over. Unlike the rest of this crate nothing is virtual: the
-//! clocks are the machine's own, apart from the fixed start of business time in [`clock`].
+//! Nothing here waits for a fixed time: everything polls with a backoff until a condition holds or a timeout expires.
+//! Unlike the rest of this crate it uses real clocks, apart from the fixed start of business time in [`clock`].
 
 pub mod books;
 pub mod clock;
@@ -16,10 +15,8 @@ pub mod country;
 pub mod deliveries;
 pub mod number_table;
 pub mod outside;
-pub mod patience;
-pub mod ports;
-pub mod process;
 pub mod program;
-pub mod reaper;
 pub mod seeded;
 pub mod trade;
+
+pub use mpss_devtools::launcher::{patience, ports, process, reaper};

@@ -1,37 +1,18 @@
-//! Whoever has money outside, as processes of their own: an ISMP, a bank, a recharge platform and a UPP. What they
-//! took from a line, a card or an account can be seen, and each of them can be made to fail for one alone.
+//! Test control of the simulated ISMP, bank, recharge platform and UPP: reads their accounts and injects faults for one
+//! account at a time.
 
-use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
 use std::time::Duration;
 
 use mpss_api_types::{Client, Request};
+use mpss_devtools::launcher::{Cluster, Simulator};
 pub use mpss_simulators::upp::Heard;
 use serde_json::{Value, json};
 
-use super::process::Process;
-use super::{patience, ports};
+use super::patience;
 
-/// What the bank and the UPP sign their own requests with.
-pub const DOOR_KEY: [u8; 32] = [0xba; 32];
-
-/// All of them.
-#[derive(Debug)]
-pub struct Outside {
-    program: PathBuf,
-    folder: PathBuf,
-    ismp: SocketAddr,
-    /// ISO 8583 address of the bank.
-    bank: SocketAddr,
-    /// Control address of the bank.
-    bank_testers: SocketAddr,
-    recharge: SocketAddr,
-    upp: SocketAddr,
-    _processes: [Process; 3],
-    /// It asks nodes, so it is started when it is known where they are.
-    upp_process: OnceLock<Process>,
-}
+/// The simulated systems of a cluster that hold subscribers' money.
+#[derive(Debug, Clone, Copy)]
+pub struct Outside<'a>(pub(super) &'a Cluster);
 
 /// An account at an external system.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -66,65 +47,7 @@ impl Purse {
     }
 }
 
-impl Outside {
-    /// Starts all but the UPP.
-    ///
-    /// # Panics
-    /// When one can not be started.
-    #[must_use]
-    pub fn start(program: &Path, folder: &Path) -> Self {
-        let [ismp, bank, bank_testers, recharge, upp] = [(); 5].map(|()| ports::free());
-        let start = |name: &str, addresses: &[(&str, SocketAddr)]| {
-            let addresses = addresses.iter().map(|(flag, address)| (*flag, address.to_string())).collect();
-            started(program, folder, name, addresses)
-        };
-        let processes = [
-            start("ismp", &[("--listen", ismp)]),
-            start("bank", &[("--listen", bank_testers), ("--bank-listen", bank)]),
-            start("recharge", &[("--listen", recharge)]),
-        ];
-        let (program, folder) = (program.to_owned(), folder.to_owned());
-        let upp_process = OnceLock::new();
-        Self { program, folder, ismp, bank, bank_testers, recharge, upp, _processes: processes, upp_process }
-    }
-
-    /// Starts the UPP, which asks the nodes at these addresses and signs as these settings of one of them say.
-    ///
-    /// # Panics
-    /// When it can not be started, or was.
-    pub fn start_upp(&self, nodes: &[String], settings: &Path) {
-        let mut arguments = vec![("--listen", self.upp.to_string()), ("--config", settings.display().to_string())];
-        arguments.extend(nodes.iter().map(|node| ("--node", node.clone())));
-        let process = started(&self.program, &self.folder, "upp", arguments);
-        self.upp_process.set(process).expect("it is started once");
-    }
-
-    /// Returns the listen addresses of all simulators.
-    #[must_use]
-    pub const fn addresses(&self) -> [SocketAddr; 5] {
-        [self.ismp, self.bank, self.bank_testers, self.recharge, self.upp]
-    }
-
-    /// The way to them, as a province's nodes are told: lines of settings, each with its section.
-    #[must_use]
-    pub fn settings_of(&self, province: &str) -> Vec<(&'static str, String)> {
-        let key = hex_key();
-        vec![
-            ("rails", format!("ismp_url = \"http://{}\"", self.ismp)),
-            ("rails", format!("bank_address = \"{}\"", self.bank)),
-            // Messages are told apart by it and by numbers that each province counts for itself.
-            ("rails", format!("bank_institution = \"4802{province}00\"")),
-            ("rails", format!("bank_terminal = \"TEST{province}01\"")),
-            ("rails", format!("bank_merchant = \"898{province}0148140001\"")),
-            ("rails", format!("bank_door_key = \"{key}\"")),
-            ("recharge", format!("url = \"http://{}\"", self.recharge)),
-            ("vault", format!("key = \"{}\"", province.repeat(32))),
-            ("upp", format!("door_key = \"{key}\"")),
-            ("upp", format!("notice_url = \"http://{}/upp/v1/notices\"", self.upp)),
-            ("upp", format!("account_url = \"http://{}\"", self.upp)),
-        ]
-    }
-
+impl Outside<'_> {
     /// Puts so much into a virtual account of the UPP, in fen.
     ///
     /// # Panics
@@ -159,7 +82,7 @@ impl Outside {
         let ask = Request::post(format!("/simulator/upp/orders/{number}/{verb}"), errand)
             .with_key(format!("{verb}-{number}"));
         patience::asked(&format!("the UPP is answered, {verb} of {number}"), bound, async || {
-            let answer = client.send_once(&format!("http://{}", self.upp), &ask).await?;
+            let answer = client.send_once(&self.0.simulator_url(Simulator::Upp), &ask).await?;
             let status = answer.body["status"].as_u64().unwrap_or_default();
             let heard = Heard { status: status.try_into().unwrap_or_default(), body: answer.body["body"].clone() };
             if answer.status == 200 && heard.is_answer() { Ok(heard) } else { Err(answer.body.to_string()) }
@@ -173,7 +96,7 @@ impl Outside {
     /// When the simulator does not answer.
     pub async fn upp_knows(&self, client: &Client, number: &str) -> Value {
         let ask = Request::get(format!("/simulator/upp/orders/{number}"));
-        client.send_once(&format!("http://{}", self.upp), &ask).await.expect("the simulator answers").body
+        client.send_once(&self.0.simulator_url(Simulator::Upp), &ask).await.expect("the simulator answers").body
     }
 
     /// Sets what becomes of the next notices about an order of the UPP.
@@ -182,7 +105,8 @@ impl Outside {
     /// When the simulator does not answer.
     pub async fn upp_listens(&self, client: &Client, number: &str, manner: Value) {
         let ask = Request::put(format!("/simulator/upp/orders/{number}/manner"), manner);
-        let answer = client.send_once(&format!("http://{}", self.upp), &ask).await.expect("the simulator answers");
+        let answer =
+            client.send_once(&self.0.simulator_url(Simulator::Upp), &ask).await.expect("the simulator answers");
         assert_eq!(answer.status, 200, "{} {}: {}", ask.method, ask.path, answer.body);
     }
 
@@ -191,7 +115,7 @@ impl Outside {
     /// # Panics
     /// When the simulator does not answer.
     pub async fn upp_refused(&self, client: &Client) -> u64 {
-        self.count(client, self.upp, "upp", "refused").await
+        self.count(client, Simulator::Upp, "upp", "refused").await
     }
 
     /// Sets what becomes of the next requests about one purse: `none`, `lost`, `answer_lost`, `late`
@@ -236,43 +160,32 @@ impl Outside {
     /// # Panics
     /// When a simulator does not answer.
     pub async fn most_asked(&self, client: &Client) -> [(&'static str, u64); 3] {
-        let peers = [("ismp", self.ismp), ("upp/accounts", self.upp), ("recharge", self.recharge)];
+        let peers = [("ismp", Simulator::Ismp), ("upp/accounts", Simulator::Upp), ("recharge", Simulator::Recharge)];
         let mut most = [("", 0); 3];
-        for (place, (name, address)) in peers.into_iter().enumerate() {
-            most[place] = (name, self.count(client, address, name, "most_asked").await);
+        for (place, (name, simulator)) in peers.into_iter().enumerate() {
+            most[place] = (name, self.count(client, simulator, name, "most_asked").await);
         }
         most
     }
 
-    async fn count(&self, client: &Client, address: SocketAddr, of: &str, name: &str) -> u64 {
-        let answer = client.send_once(&format!("http://{address}"), &Request::get(format!("/simulator/{of}"))).await;
+    async fn count(&self, client: &Client, simulator: Simulator, of: &str, name: &str) -> u64 {
+        let answer =
+            client.send_once(&self.0.simulator_url(simulator), &Request::get(format!("/simulator/{of}"))).await;
         let body = answer.expect("the simulator answers").body;
         body[name].as_u64().unwrap_or_else(|| panic!("no count in {body}"))
     }
 
     async fn asked(&self, client: &Client, purse: &Purse, ask: Request) -> Value {
-        let address = match purse {
-            Purse::Line(_) => self.ismp,
-            Purse::Card(_) => self.bank_testers,
-            Purse::Upp(_) => self.upp,
-            Purse::Recharge(_) => self.recharge,
+        let simulator = match purse {
+            Purse::Line(_) => Simulator::Ismp,
+            Purse::Card(_) => Simulator::Bank,
+            Purse::Upp(_) => Simulator::Upp,
+            Purse::Recharge(_) => Simulator::Recharge,
         };
-        let answer = client.send_once(&format!("http://{address}"), &ask).await.expect("the simulator answers");
+        let answer = client.send_once(&self.0.simulator_url(simulator), &ask).await.expect("the simulator answers");
         assert_eq!(answer.status, 200, "{} {}: {}", ask.method, ask.path, answer.body);
         answer.body
     }
-}
-
-fn started(program: &Path, folder: &Path, name: &str, arguments: Vec<(&str, String)>) -> Process {
-    let flags = arguments.iter().flat_map(|(flag, value)| [*flag, value.as_str()]);
-    let arguments: Vec<_> = ["outside", name].into_iter().chain(flags).collect();
-    let process = Process::new(name, program, &arguments, &folder.join(format!("{name}.log")));
-    process.start();
-    process
-}
-
-fn hex_key() -> String {
-    DOOR_KEY.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// The manner in which the next requests come to this.

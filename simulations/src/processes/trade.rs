@@ -340,7 +340,8 @@ impl<'a> Trade<'a> {
     /// # Panics
     /// When it is refused.
     pub async fn admit_sp(&self, province: &str, name: &str) -> String {
-        let request = endpoints::admit_sp(name, &self.country.sp_url(name)).with_key(format!("sp-{province}-{name}"));
+        let request =
+            endpoints::admit_sp(name, &self.country.webhook_url(name)).with_key(format!("sp-{province}-{name}"));
         let sp = self.must(province, &request).await.expect_text("sp_id");
         self.record.rows().sps.entry(province.into()).or_default().push(sp.clone());
         sp

@@ -155,19 +155,11 @@ class DemoProcess(AllInOne):
     def write_addresses(self):
         """Writes the file in which a demo keeps its addresses between runs, so that it uses a reserved network."""
         host, provinces = f"{reserve_network()}.1", (0, 11, 44, 51)
-        ports = itertools.count(FIRST_PORT)
-
-        def addresses(*names):
-            return {name: f"{host}:{next(ports)}" for name in names}
-
-        nodes = [{"province": province, "number": number} for province in provinces for number in (1, 2, 3)]
-        content = addresses("sp", "sms", "upp", "recharge") | {
-            "places": [node | addresses("public", "peer", "raft", "portal") for node in nodes],
-            "outside": addresses("ismp", "bank", "bank_testers"),
-            "peppers": {province: f"{province + 1:02x}" * 32 for province in provinces},
-        }
+        ports = itertools.count(FIRST_PORT, 8)  # Each node has eight consecutive ports, and so have the simulators.
+        names = [f"{province:02}-{number}" for province in provinces for number in (1, 2, 3)]
+        content = {"seed": "peers", "simulators": f"{host}:{next(ports)}", "nodes": {name: f"{host}:{next(ports)}" for name in names}}
         self.data.mkdir()
-        (self.data / "nation.json").write_text(json.dumps(content))
+        (self.data / "cluster.json").write_text(json.dumps(content))
 
 
 def toml_lines(settings):

@@ -50,7 +50,7 @@ const MAY_USE: &[(&str, &str)] = &[
     ("mpss", "node devtools"),
     (
         "simulations",
-        "domain runtime config routing cluster secrets api-types gateways formats simulators core http channels api node",
+        "domain runtime config routing cluster secrets api-types gateways formats simulators core http channels api node devtools",
     ),
     (
         "tests",

@@ -1,7 +1,7 @@
 //! All machines of a province are lost, and it begins again from the backup of one of them, as the operator's manual has it.
 
 use std::path::{Path, PathBuf};
-use std::process::Output;
+use std::process::{Command, Output};
 
 use mpss_api_types::Request;
 use mpss_tests::fixture::{TIMEOUT, TestDir, plan, with_country};
@@ -11,7 +11,7 @@ use mpss_tests::seeded::Seeded;
 use mpss_tests::trade::{Goods, Trade, purchase};
 use mpss_tests::{binary, number_table};
 
-use crate::init::{get, init_province, printed, run};
+use crate::init::{get, init_province, printed, run, serve};
 
 fn done(output: &Output) -> String {
     assert!(output.status.success(), "{}", printed(output));
@@ -37,8 +37,7 @@ impl Province {
         let node = |number: u32| {
             let settings = self.file(&format!("node-{number}.toml"));
             let log = self.folder.join(format!("{log}-{number}"));
-            let process =
-                Process::new(&format!("node {number}"), binary::mpss(), &["serve", "--config", &settings], &log);
+            let process = serve(number, &settings, &log);
             process.start();
             process
         };
@@ -173,8 +172,17 @@ async fn restore_to_an_earlier_entry(trade: Trade<'_>) {
         orders
     };
     let node = country.nodes_of("44").remove(0);
-    let [national, other] = ["00", "51"].map(|code| format!("{code}={}", country.urls(code)[0]));
-    let clearing = || run(binary::mpss(), &["clearing", "--url", &node.url(), "--other", &national, "--other", &other]);
+    let clearing = || {
+        let (mut command, mut sessions) = (Command::new(binary::mpss()), Vec::new());
+        command.args(["clearing", "--url", &format!("https://{}", node.operator)]);
+        sessions.push(country.credential(node.province_id(), "dev-auditor"));
+        for other in country.nodes().iter().filter(|other| other.province != node.province) {
+            command.args(["--other", &format!("{}=https://{}", other.province, other.operator)]);
+            sessions.push(country.credential(other.province_id(), "dev-auditor"));
+        }
+        command.env("MPSS_CA", country.root_certificate()).env("MPSS_TOKEN", sessions.join(","));
+        command.output().expect("mpss starts")
+    };
 
     let kept = buy_both_ways("kept").await;
     let entry = trade.must("44", &Request::get("/v1/trial-balance")).await.body["log_index"].to_string();
@@ -183,7 +191,7 @@ async fn restore_to_an_earlier_entry(trade: Trade<'_>) {
     assert!(agreed.contains("44 and 51: nets to zero; items compared: 4"), "{agreed}");
 
     node.process.kill();
-    let (left, settings) = (country.folder().join("left"), country.settings_of(&node));
+    let (left, settings) = (country.dir().join("left"), node.config.clone());
     std::fs::rename(&node.data_dir, &left).expect("moved aside");
     let [left, settings] = [&left, &settings].map(|path| path.to_str().expect("a plain path"));
     done(&run(binary::mpss(), &["restore", "--from", left, "--config", settings, "--to-entry", &entry]));

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use mpss_api_types::{Request, endpoints};
-use mpss_tests::country::{NATIONAL, Node};
+use mpss_tests::country::{Country, NATIONAL, Node};
 use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::trade::{Goods, Trade};
 use mpss_tests::{books, patience};
@@ -101,10 +101,12 @@ impl Told {
 }
 
 /// Sends a file and listens until it is over or the node is gone; `on_line` sees how many lines were told so far.
-async fn send(node: &Node, key: &str, file: &File, mut on_line: impl FnMut(usize)) -> Told {
+async fn send(country: &Country, node: &Node, key: &str, file: &File, mut on_line: impl FnMut(usize)) -> Told {
     let mut told = Told::default();
-    let client = reqwest::Client::builder().no_proxy().timeout(TIMEOUT).build().expect("a client");
-    let request = client.post(format!("{}/v1/product-files", node.url())).bearer_auth("dev-reviewer");
+    let (client, url) = country.operator_listener(node).expect("the root certificate");
+    let client = client.timeout(TIMEOUT).build().expect("a client");
+    let session = country.credential(node.province_id(), "dev-reviewer");
+    let request = client.post(format!("{url}/v1/product-files")).bearer_auth(session);
     let request = request.header("content-type", "text/csv").header("idempotency-key", key).body(file.text.clone());
     let Ok(mut response) = request.send().await else { return told };
     if response.status() != 200 {
@@ -128,10 +130,10 @@ async fn send(node: &Node, key: &str, file: &File, mut on_line: impl FnMut(usize
 }
 
 /// Sends a file again, as the API asks of a client, until each line has a final result.
-async fn send_to_the_end(node: &Node, key: &str, file: &File) -> (Told, usize) {
+async fn send_to_the_end(country: &Country, node: &Node, key: &str, file: &File) -> (Told, usize) {
     let mut pace = patience::pace(Duration::from_millis(200));
     for tries in 0.. {
-        let told = send(node, key, file, |_| ()).await;
+        let told = send(country, node, key, file, |_| ()).await;
         if told.is_over() {
             return (told, tries + 1);
         }
@@ -181,7 +183,7 @@ fn upload_three_times(lines: u64) {
         assert!(file.wrong.contains_key(&2) && file.wrong.contains_key(&(lines + 1)));
         let follower = trade.country.follower("44").await;
         let begun = Instant::now();
-        let (first, _) = send_to_the_end(&follower, "planted", &file).await;
+        let (first, _) = send_to_the_end(trade.country, &follower, "planted", &file).await;
         eprintln!(
             "{} lines to a follower: {} in {:?}",
             first.lines.len(),
@@ -196,7 +198,7 @@ fn upload_three_times(lines: u64) {
         let leader = trade.country.leader("44").await;
         for key in ["planted", "planted-again"] {
             let begun = Instant::now();
-            let (again, _) = send_to_the_end(&leader, key, &file).await;
+            let (again, _) = send_to_the_end(trade.country, &leader, key, &file).await;
             eprintln!("again as {key}: {} in {:?}", again.counts.as_ref().expect("counts"), begun.elapsed());
             assert_eq!((&again.lines, &again.counts), (&first.lines, &first.counts));
         }
@@ -225,7 +227,7 @@ fn kill_leader_during_upload(lines: u64) {
             let leader = trade.country.leader("44").await;
             let asked = if to_leader { leader.clone() } else { trade.country.follower("44").await };
             let mut killed = false;
-            let first = send(&asked, &name, &file, |told| {
+            let first = send(trade.country, &asked, &name, &file, |told| {
                 // Whether it is the node that answers or the one behind it, it dies in the middle.
                 if told as u64 == lines * 15 / 100 {
                     leader.process.kill();
@@ -236,7 +238,7 @@ fn kill_leader_during_upload(lines: u64) {
             assert!(killed, "the file was over before it had begun: {} lines", first.lines.len());
             let before: Vec<_> = first.products().into_iter().map(|(line, id)| (line, id.to_owned())).collect();
             let survivor = trade.country.leader("44").await;
-            let (told, tries) = send_to_the_end(&survivor, &name, &file).await;
+            let (told, tries) = send_to_the_end(trade.country, &survivor, &name, &file).await;
             leader.process.start();
             trade.country.ready(&leader).await;
             eprintln!(

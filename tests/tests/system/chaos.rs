@@ -51,8 +51,8 @@ fn nothing_acknowledged_is_lost_in_any_weather() {
 #[ignore = "full tier: tests the chaos run itself"]
 fn a_product_that_forgets_is_found() {
     const FORGETFUL: &str = r#"#!/bin/sh
-if [ "$1" = serve ]; then
-    data=$(sed -n 's/^data_dir = "\(.*\)"$/\1/p' "$3")
+if [ "$1" = test-node ]; then
+    data=$(sed -n 's/^node.data_dir = "\(.*\)"$/\1/p' "$3")
     [ -n "$data" ] && rm -rf -- "$data"
 fi
 exec MPSS "$@"

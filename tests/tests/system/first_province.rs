@@ -6,9 +6,8 @@ use std::path::Path;
 use mpss_tests::binary;
 use mpss_tests::fixture::{TIMEOUT, TestDir};
 use mpss_tests::patience::until;
-use mpss_tests::process::Process;
 
-use crate::init::{get, init_province, printed, run};
+use crate::init::{get, init_province, printed, run, serve};
 
 /// Settings with another pepper.
 fn reversed_pepper(file: &str) -> String {
@@ -25,13 +24,7 @@ async fn what_init_writes_is_a_province_that_sells() {
     let address = init_province(&first);
     let node = |number: u32| {
         let settings = file(&format!("node-{number}.toml"));
-        let name = format!("node {number}");
-        Process::new(
-            &name,
-            binary::mpss(),
-            &["serve", "--config", &settings],
-            &folder.path().join(format!("log-{number}")),
-        )
+        serve(number, &settings, &folder.path().join(format!("log-{number}")))
     };
     let url = format!("http://{address}");
 

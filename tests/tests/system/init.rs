@@ -8,7 +8,8 @@ use mpss_api::development::BuiltInUsers;
 use mpss_api_types::Request;
 use mpss_routing::http::{NodeLink, sockets};
 use mpss_tests::fixture::TIMEOUT;
-use mpss_tests::{binary, ports};
+use mpss_tests::process::Process;
+use mpss_tests::{binary, clock, ports};
 
 /// Three nodes with four ports each, ten apart.
 const PORTS: u16 = 24;
@@ -18,24 +19,23 @@ pub(crate) fn run(program: &Path, arguments: &[&str]) -> Output {
     Command::new(program).args(arguments).env("no_proxy", "*").output().expect("the program starts")
 }
 
+/// Returns an `mpss serve` process for the configuration file `config`, not yet started.
+pub(crate) fn serve(number: u32, config: &str, log: &Path) -> Process {
+    Process::new(&format!("node {number}"), binary::mpss(), &["serve", "--config", config], log)
+        .with_clock_offset(clock::offset_ms())
+}
+
 /// Returns standard output followed by standard error.
 pub(crate) fn printed(output: &Output) -> String {
     format!("{}\n{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr))
 }
 
-/// Runs `mpss init` and returns the address of the first node's API.
-///
-/// The generated files are changed to use this process's own loopback address, where no other process takes the ports.
+/// Runs `mpss init` on reserved ports and returns the address of the first node's API.
 pub(crate) fn init_province(directory: &Path) -> SocketAddr {
     let address = ports::free_in_a_row(PORTS);
     let port = address.port().to_string();
     let output = run(binary::mpss(), &["init", directory.to_str().expect("a UTF-8 path"), "--port", &port]);
     assert!(output.status.success(), "{}", printed(&output));
-    for name in ["node-1.toml", "node-2.toml", "node-3.toml", "first-sale.sh"] {
-        let path = directory.join(name);
-        let text = std::fs::read_to_string(&path).expect("init wrote the file");
-        std::fs::write(&path, text.replace("127.0.0.1", &address.ip().to_string())).expect("a writable file");
-    }
     address
 }
 

@@ -6,7 +6,7 @@
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use mpss_api_types::{Request, Response, yuan};
-use mpss_tests::country::CountryPlan;
+use mpss_tests::country::Plan;
 use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::seeded::Seeded;
 use mpss_tests::trade::{Errand, Goods, Kind, PASSWORD, Trade, purchase};
@@ -19,10 +19,10 @@ const MONEY: i64 = 10_000;
 /// HMAC key of the gateway.
 const GATEWAY_KEY: [u8; 32] = [0x7c; 32];
 
-fn country() -> CountryPlan {
+fn country() -> Plan {
     plan(&["44"], 3)
-        .setting("ivr", &format!("state_key = \"{}\"", "6e".repeat(32)))
-        .setting("ivr_gateways.gz_1", &format!("key = \"{}\"", "7c".repeat(32)))
+        .set(format!("ivr.state_key = \"{}\"", "6e".repeat(32)))
+        .set(format!("ivr_gateways.gz_1.key = \"{}\"", "7c".repeat(32)))
 }
 
 /// A call as the gateway holds it.

@@ -1,6 +1,7 @@
 //! Overload: more than a node can do is answered early with "not now", and nothing of it is half done.
 
 use mpss_api_types::{Client, Request};
+use mpss_tests::country::UNLIMITED_SUBSCRIBERS;
 use mpss_tests::fixture::{plan, with_country};
 use mpss_tests::seeded::Seeded;
 use mpss_tests::trade::{Errand, Goods, Kind, purchase};
@@ -16,7 +17,8 @@ const BURSTS_MAX: usize = 200;
 
 #[test]
 fn too_much_is_refused_early_and_nothing_is_half_done() {
-    let plan = plan(&["44"], 3).setting("door", &format!("requests_in_flight_max = {IN_FLIGHT_MAX}"));
+    let plan =
+        plan(&["44"], 3).set(UNLIMITED_SUBSCRIBERS).set(format!("door.requests_in_flight_max = {IN_FLIGHT_MAX}"));
     with_country(plan, async |trade| {
         let sp = trade.admit_sp("44", "sp").await;
         let product = trade.publish("44", &Goods::new(&sp, "thing", "local", 100)).await;
@@ -71,7 +73,7 @@ fn too_much_is_refused_early_and_nothing_is_half_done() {
 
 #[test]
 fn one_subscriber_can_not_take_everybody_elses_turn() {
-    let plan = plan(&["44"], 1).setting("door", &format!("subscriber_requests_per_second = {REQUESTS_PER_SECOND}"));
+    let plan = plan(&["44"], 1).set(format!("door.subscriber_requests_per_second = {REQUESTS_PER_SECOND}"));
     with_country(plan, async |trade| {
         let numbers = number_table::subscribers_of("44", 2, &mut Seeded::new(12));
         for number in &numbers {

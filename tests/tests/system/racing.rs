@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mpss_api_types::{Client, Request, Response, endpoints, yuan};
-use mpss_tests::country::CountryPlan;
+use mpss_tests::country::{Plan, UNLIMITED_SUBSCRIBERS};
 use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::seeded::Seeded;
 use mpss_tests::trade::{Errand, Goods, Kind, PASSWORD, Trade, purchase};
@@ -13,8 +13,12 @@ use mpss_tests::{books, number_table, patience};
 const REQUESTS: usize = 1_000;
 const CONNECTIONS: usize = 50;
 
-fn two_provinces() -> CountryPlan {
-    plan(&["44", "51"], 1).replicas("44", 3)
+fn one_province() -> Plan {
+    plan(&["44"], 3).set(UNLIMITED_SUBSCRIBERS)
+}
+
+fn two_provinces() -> Plan {
+    plan(&["44", "51"], 1).replicas("44", 3).set(UNLIMITED_SUBSCRIBERS)
 }
 
 /// Sends every request once, over [`CONNECTIONS`] connections that go to all nodes of the province,
@@ -124,7 +128,7 @@ async fn refunds(trade: Trade<'_>, scope: &str, home: &str, location: &str) {
 
 #[test]
 fn a_thousand_refunds_give_back_the_price_and_no_fen_more() {
-    with_country(plan(&["44"], 3), async |trade| refunds(trade, "local", "44", "44").await);
+    with_country(one_province(), async |trade| refunds(trade, "local", "44", "44").await);
 }
 
 #[test]
@@ -156,21 +160,21 @@ async fn purchases(trade: Trade<'_>, name: &str, fen: i64, daily: i64, (fits, co
 
 #[test]
 fn a_thousand_purchases_use_a_daily_limit_up_exactly() {
-    with_country(plan(&["44"], 3), async |trade| {
+    with_country(one_province(), async |trade| {
         purchases(trade, "daily-limit", 200_000, 40_000, (400, "daily_limit_exceeded")).await
     });
 }
 
 #[test]
 fn a_thousand_purchases_use_a_balance_up_exactly() {
-    with_country(plan(&["44"], 3), async |trade| {
+    with_country(one_province(), async |trade| {
         purchases(trade, "balance", 30_000, 400_000, (300, "insufficient_funds")).await
     });
 }
 
 #[test]
 fn one_request_id_sent_from_everywhere_has_one_effect() {
-    with_country(plan(&["44"], 3), async |trade| {
+    with_country(one_province(), async |trade| {
         const KEYS: usize = 40;
         const TIMES: usize = 25;
         let (product, buyer, account) = shop(trade, "one-request-id", "local", 100, ("44", 100_000)).await;

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use mpss_api_types::{Request, endpoints};
-use mpss_tests::country::Node;
+use mpss_tests::country::{Ledgers, Node};
 use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::rolling::{self, Shop, bought, open_shop};
 use mpss_tests::trade::{Kind, Trade, purchase};
@@ -188,8 +188,8 @@ fn a_damaged_log_is_named_and_never_used_and_its_replica_is_replaced() {
 async fn replace(trade: Trade<'_>, gone: &Arc<Node>) {
     let country = trade.country;
     let number = country.nodes_of("44").iter().map(|node| node.number).max().expect("nodes") + 1;
-    country.forget(gone);
-    let newcomer = country.start_newcomer("44", number).await;
+    country.remove_node(gone);
+    let newcomer = country.add_node(gone.province_id(), number).await.expect("the node starts");
     let learner = json!({
         "change": "add_learner", "node": number,
         "raft_address": newcomer.raft.to_string(), "http_url": newcomer.url(),
@@ -200,6 +200,6 @@ async fn replace(trade: Trade<'_>, gone: &Arc<Node>) {
     trade.must("44", &Request::post("/v1/cluster/members", change).with_key(format!("voters-{number}"))).await;
     country.ready(&newcomer).await;
     // It holds everything the others hold and can carry the province with one of them.
-    let (_, replicas) = books::replicas_agree(trade, "44").await;
-    assert_eq!(replicas, 3);
+    let ledgers = Ledgers::settled(country, TIMEOUT).await;
+    assert_eq!((ledgers.violations(), ledgers.replicas), (Vec::new(), 4), "three replicas and the national node");
 }

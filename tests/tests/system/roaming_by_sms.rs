@@ -6,7 +6,7 @@
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use mpss_api_types::{Request, Response, yuan};
-use mpss_tests::country::CountryPlan;
+use mpss_tests::country::Secret;
 use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::seeded::Seeded;
 use mpss_tests::trade::{Errand, Goods, Kind, Trade};
@@ -15,13 +15,6 @@ use serde_json::{Value, json};
 
 const PRICE: i64 = 1_250;
 const MONEY: i64 = 10_000;
-
-/// HMAC key of the SMS centre.
-const DOOR_KEY: [u8; 32] = [0x5b; 32];
-
-fn country() -> CountryPlan {
-    plan(&["44", "51"], 3).setting("outbox", &format!("sms_door_key = \"{}\"", "5b".repeat(32)))
-}
 
 /// The order of a visitor who gives no password.
 fn on_the_web(key: &str, visitor: &str, product: &str) -> Errand {
@@ -39,7 +32,13 @@ async fn sends(trade: Trade<'_>, key: &str, from: &str, text: &str) -> Response 
     let bytes = serde_json::to_vec(&body).expect("JSON");
     let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970");
     let at = u64::try_from(now.as_millis()).expect("not that late");
-    let signature = mpss_secrets::shared_key_signature::signed(&DOOR_KEY, at, "POST", "/v1/sms/words", &bytes);
+    let signature = mpss_secrets::shared_key_signature::signed(
+        &trade.country.secret(Secret::Sms),
+        at,
+        "POST",
+        "/v1/sms/words",
+        &bytes,
+    );
     trade.must("51", &ask.header("mpss-signature", signature)).await
 }
 
@@ -71,7 +70,7 @@ async fn until_order(trade: Trade<'_>, order: &str, status: &str) -> Value {
 
 #[test]
 fn ordered_on_the_web_in_44_confirmed_by_sms_debited_in_51() {
-    with_country(country(), async |trade| {
+    with_country(plan(&["44", "51"], 3), async |trade| {
         let sp = trade.admit_sp("44", "lounge").await;
         let product = trade.publish("44", &Goods::new(&sp, "a lounge", "roaming", PRICE)).await;
         let visitor = number_table::subscriber_of("51", &mut Seeded::new(5).fork("roaming by sms"));

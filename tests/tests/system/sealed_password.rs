@@ -11,7 +11,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 
 use mpss_api_types::{OpenAccountRequest, Request, Response, endpoints, yuan};
-use mpss_tests::country::{Country, NATIONAL, SeenAt};
+use mpss_tests::country::{Addresses, Country, Mode, NATIONAL};
 use mpss_tests::fixture::{TIMEOUT, TestDir, plan, prepare};
 use mpss_tests::seeded::Seeded;
 use mpss_tests::trade::{Errand, Goods, Kind, Record, Trade};
@@ -165,19 +165,20 @@ async fn bought(trade: Trade<'_>, serving: &str, ask: Request) -> Response {
 }
 
 async fn country(directory: &Path, wire: &Wire) -> Country {
+    // TLS would hide a leak from the recording, and production mode requires it.
     let plan = plan(&["44", "51"], 1)
-        .folder(directory)
-        .setting("telemetry", "log = \"trace\"")
-        .setting("replication", "snapshot_log_bytes = 1048576");
-    let country = Country::placed(plan);
+        .mode(Mode::Plaintext)
+        .set("telemetry.log = \"trace\"")
+        .set("replication.snapshot_log_bytes = 1048576");
+    let country = Country::create(Some(directory), plan);
     let mut doors = std::collections::BTreeMap::new();
     for callee in country.nodes() {
         let peer = recording_door(callee.peer, Arc::clone(wire)).await;
-        doors.insert(callee.name().to_owned(), SeenAt { peer, ..callee.listens() });
+        doors.insert(callee.name().to_owned(), Addresses { peer, ..callee.addresses() });
     }
     country
-        .found(&|caller, callee| {
-            if caller.province == callee.province { callee.listens() } else { doors[callee.name()] }
+        .start_with(&|caller, callee| {
+            if caller.province == callee.province { callee.addresses() } else { doors[callee.name()] }
         })
         .await;
     country

@@ -124,7 +124,7 @@ fn a_home_that_is_gone_costs_nobody_anything() {
 
 #[test]
 fn without_the_national_platform_provinces_go_on() {
-    with_country(plan(&["44", "51"], 1).setting("dispatch", "circuit_failures = 5"), async |trade| {
+    with_country(plan(&["44", "51"], 1).set("dispatch.circuit_failures = 5"), async |trade| {
         let scene = set_up(trade, "alone").await;
         let national = only_node(trade, NATIONAL);
         national.process.kill();

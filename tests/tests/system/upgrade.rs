@@ -13,7 +13,7 @@ use serde_json::Value;
 
 /// State version that this program raises a group to.
 const NEWEST: u64 = mpss_domain::StateVersion::NEWEST.0 as u64;
-const UPGRADED: &str = "state_version_max = 2";
+const UPGRADED: &str = "replication.state_version_max = 2";
 /// What a folder that can not be used ends with, as `mpss --help` says, and a replica that must not go on.
 const COULD_NOT_GO_ON: [i32; 2] = [3, 4];
 
@@ -50,7 +50,7 @@ fn a_rolling_upgrade_changes_the_rules_and_fails_no_request() {
                     assert_eq!(version, 1, "{} before the last is upgraded", other.process.name());
                 }
                 stop(node).await;
-                country.with_setting(node, "replication", UPGRADED);
+                node.add_setting(UPGRADED);
                 node.process.start();
                 country.ready(node).await;
             }
@@ -80,7 +80,7 @@ fn a_rolling_upgrade_changes_the_rules_and_fails_no_request() {
         // There is no way back: the node says why, and the others go on without it.
         let back = country.follower("44").await;
         stop(&back).await;
-        country.without_setting(&back, UPGRADED);
+        back.remove_setting(UPGRADED);
         back.process.start();
         let status = back.process.ended(TIMEOUT).await;
         let log = back.process.log();
@@ -92,7 +92,7 @@ fn a_rolling_upgrade_changes_the_rules_and_fails_no_request() {
         let why = format!("this replica executes state versions 1 to 1; the log asks for {NEWEST} at entry");
         assert!(log.contains(&why), "{}", back.process.log_tail());
         trade.buy("44", "after", &shop.buyers[0], &shop.product).await.expect("answered");
-        country.with_setting(&back, "replication", UPGRADED);
+        back.add_setting(UPGRADED);
         back.process.start();
         country.ready(&back).await;
         books::check(trade).await;

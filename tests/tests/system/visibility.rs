@@ -2,7 +2,7 @@
 //! must come out is written here once more, by hand.
 
 use mpss_api_types::{Request, Response};
-use mpss_tests::country::{CountryPlan, NATIONAL};
+use mpss_tests::country::{NATIONAL, Plan, UNLIMITED_SUBSCRIBERS};
 use mpss_tests::fixture::{TIMEOUT, plan, with_country};
 use mpss_tests::seeded::Seeded;
 use mpss_tests::trade::{Goods, Trade, purchase};
@@ -12,8 +12,8 @@ const PROVINCES: [&str; 3] = ["11", "44", "51"];
 /// Where a subscriber may be: the provinces of this country and one that runs no node here.
 const LOCATIONS: [&str; 4] = ["11", "44", "51", "31"];
 
-fn country() -> CountryPlan {
-    plan(&PROVINCES, 1).replicas("44", 3)
+fn country() -> Plan {
+    plan(&PROVINCES, 1).replicas("44", 3).set(UNLIMITED_SUBSCRIBERS)
 }
 
 /// One row of the table's margin: a product.

@@ -49,7 +49,7 @@ const fn user(name: &'static str, role: Role, token: &'static str) -> User {
 /// The user of an SP. A new province has no SP, so [`provision`] leaves this user to [`add_sp_user`].
 pub const SP_USER: User = user("zhu", Role::Sp, "dev-sp");
 /// The user that [`provision`] creates last.
-const AUDITOR: User = user("shen", Role::Auditor, "dev-auditor");
+pub const AUDITOR: User = user("shen", Role::Auditor, "dev-auditor");
 
 /// All built-in users, with two of each role that approves its own kind.
 pub const USERS: [User; 15] = [
@@ -89,6 +89,15 @@ pub fn name(text: &str) -> Name {
 pub fn actor_of(token: &str) -> Option<Actor> {
     let user = USERS.iter().find(|user| user.token == token).map(|user| Actor::Person(name(user.name)));
     user.or_else(|| [CHANNEL, AGENT].iter().find(|row| row.token == token).map(|row| Actor::Token(name(row.name))))
+}
+
+impl Channel {
+    /// Returns the command that creates this channel with the token that has this digest.
+    #[must_use]
+    pub fn create(self, digest: SecretDigest) -> Verb {
+        let (name, holder) = (name(self.name), Holder::Channel { cash_a_day: self.daily_cash });
+        Verb::MakeToken(Box::new(MakeToken { name, digest, holder, from: Vec::new(), days: u16::MAX }))
+    }
 }
 
 impl User {
@@ -146,9 +155,7 @@ fn next_command(context: &Context, state: &State) -> Option<Verb> {
     let now = state.now().max(LogTime(context.seams.clock.wall_ms()));
     let is_missing = |channel: &Channel| state.token(name(channel.name)).is_none_or(|token| !token.is_good_at(now));
     if let Some(channel) = [CHANNEL, AGENT].into_iter().find(is_missing) {
-        let (name, digest) = (name(channel.name), random_digest(context));
-        let holder = Holder::Channel { cash_a_day: channel.daily_cash };
-        return Some(Verb::MakeToken(Box::new(MakeToken { name, digest, holder, from: Vec::new(), days: u16::MAX })));
+        return Some(channel.create(random_digest(context)));
     }
     if is_provisioned(state) {
         return None;

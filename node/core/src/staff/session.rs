@@ -1,7 +1,8 @@
 //! Stateless sessions as encrypted bearer tokens, which any node of the province can verify.
 
-use mpss_domain::Msisdn;
-use mpss_secrets::staff_keys::issuer_of;
+use mpss_domain::{Msisdn, ProvinceId};
+use mpss_runtime::Random;
+use mpss_secrets::staff_keys::{StaffKeys, issuer_of};
 use serde::{Deserialize, Serialize};
 
 use super::Staff;
@@ -31,24 +32,32 @@ impl Session {
     pub const IDLE_MS: u64 = 900_000;
     /// Maximum lifetime of a session, in ms.
     pub const WHOLE_MS: u64 = 8 * 3_600_000;
+
+    /// Creates a session that starts at `now_ms`, in system time.
+    #[must_use]
+    pub const fn new(of: SessionOf, now_ms: u64) -> Self {
+        Self { of, begun_ms: now_ms, used_ms: now_ms }
+    }
+
+    /// Returns the token of this session, encrypted with the keys of `province`.
+    #[must_use]
+    pub fn encrypt(&self, province: ProvinceId, keys: &StaffKeys, random: &dyn Random) -> String {
+        format!("mpss_{province}_{}", keys.seal(PURPOSE, serde_json::json!(self).to_string().as_bytes(), random))
+    }
 }
 
 impl Staff {
     /// Starts a session and returns its token.
     #[must_use]
     pub fn begin_session(&self, of: SessionOf) -> String {
-        self.renew_session(Session { of, begun_ms: self.real_ms(), used_ms: 0 })
+        self.renew_session(Session::new(of, self.real_ms()))
     }
 
     /// Returns a new token for `session`, with its idle timeout reset.
     #[must_use]
     pub fn renew_session(&self, session: Session) -> String {
-        let text = serde_json::json!(Session { used_ms: self.real_ms(), ..session }).to_string();
-        format!(
-            "mpss_{}_{}",
-            self.context.province,
-            self.keys.seal(PURPOSE, text.as_bytes(), &*self.context.seams.random)
-        )
+        let session = Session { used_ms: self.real_ms(), ..session };
+        session.encrypt(self.context.province, &self.keys, &*self.context.seams.random)
     }
 
     /// Decrypts a token of this province. Returns `None` if it is invalid or expired. Does not check for revocation.

@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::count::bytes_below;
 use super::latency::{Latency, figure, ms, per_second, ratio};
-use super::processes::Province;
+use super::processes::{Province, bench_url, usage_of};
 use super::proof::Acknowledged;
 use super::proposer::wait_for_eviction_policy;
 use super::proposer::{Done, Purchases, Refunds, Rows, millis};
@@ -58,20 +58,20 @@ pub(super) async fn measure(
     printer: &mut Printer,
 ) -> Result<LongRun, Failure> {
     printer.heading(format!("{} purchases in one run; replicas: {}", figure(arguments.purchases), arguments.replicas));
-    let mut province = Province::start_of(folder, arguments.replicas).await?;
+    let province = Province::start_of(folder, arguments.replicas).await?;
     wait_for_eviction_policy(&province).await?;
     let bench = Bench { arguments, province: &province, visitors: None };
     bench.load(printer).await?;
     let (shop, mut days) = (shop::open(&province, arguments.sps).await?, 0);
     pass_half_a_day(&bench).await?;
     let restarted = follower(&province).await?;
-    let (_, resident_before, _) = fresh_start(&mut province, restarted).await?;
+    let (_, resident_before, _) = fresh_start(&province, restarted).await?;
     let ids_before = rows(&province).await?.cold_requests;
     let bench = Bench { arguments, province: &province, visitors: None };
     // A process that starts again has the machine's time.
     catch_up_clocks(&province).await?;
 
-    let data = folder.join(province.nodes[0].place.name());
+    let data = folder.join(province.nodes[0].name());
     let on_disk = || bytes_below(&data).map_err(|error| Failure::check(format!("{}: {error}", data.display())));
     let (mut proof, mut parts, mut first, disk_before) = (Acknowledged::default(), Vec::new(), Vec::new(), on_disk()?);
     let usual = Purchases::counted(&shop, arguments.accounts.into(), arguments.purchases.div_ceil(PARTS));
@@ -79,8 +79,8 @@ pub(super) async fn measure(
     for part in 1..=PARTS {
         let before = Usage::now(&province);
         let done: Done = ask_leader(&province, "/bench/purchases", &Purchases { run: part, ..usual.clone() }).await?;
-        let (leader, rows) = (province.leader().await?.process.name(), rows(&province).await?);
-        let resident_mib = province.leader().await?.process.usage().resident_bytes >> 20;
+        let (leader, rows) = (province.leader().await?.name(), rows(&province).await?);
+        let resident_mib = usage_of(province.leader().await?).resident_bytes >> 20;
         if part >= PARTS / 2 {
             pass_half_a_day(&bench).await?;
         }
@@ -110,7 +110,7 @@ pub(super) async fn measure(
     let refunds = refund(&bench, &usual, first, printer).await?;
     pass_half_a_day(&bench).await?;
     let ids = rows(&province).await?.cold_requests.saturating_sub(ids_before);
-    let (_, resident, start_ms) = fresh_start(&mut province, restarted).await?;
+    let (_, resident, start_ms) = fresh_start(&province, restarted).await?;
     let resident_bytes_per_request_id = resident.saturating_sub(resident_before) / ids.max(1);
     printer.line(format!(
         "  fresh from its snapshot a replica has {} MiB, {} with its accounts alone; it starts in {} ms",
@@ -162,7 +162,7 @@ async fn refund(
 async fn pass_half_a_day(bench: &Bench<'_>) -> Result<(), Failure> {
     bench.rest().await?;
     for node in &bench.province.nodes {
-        move_clock(bench.province, &node.bench_url, HALF_DAY_MS).await?;
+        move_clock(bench.province, &bench_url(node), HALF_DAY_MS).await?;
     }
     bench.until("rows stay in memory", |rows| rows.orders + rows.requests == 0).await?;
     bench.rest().await.map(drop)
@@ -176,8 +176,8 @@ async fn move_clock(province: &Province, url: &String, by_ms: i64) -> Result<i64
 
 async fn catch_up_clocks(province: &Province) -> Result<(), Failure> {
     for node in &province.nodes {
-        if move_clock(province, &node.bench_url, 0).await? == 0 {
-            move_clock(province, &node.bench_url, HALF_DAY_MS).await?;
+        if move_clock(province, &bench_url(node), 0).await? == 0 {
+            move_clock(province, &bench_url(node), HALF_DAY_MS).await?;
         }
     }
     Ok(())

@@ -12,13 +12,13 @@ use serde::Serialize;
 
 use super::door::{self, Errand};
 use super::latency::{Latency, figure, ms, new_histogram};
-use super::processes::Province;
+use super::processes::{Province, bench_url};
 use super::proof::Acknowledged;
 use super::proposer::wait_for_eviction_policy;
 use super::proposer::{micros, millis};
 use super::{Bench, PRICE, read, rows, shop};
 use crate::command_line::{BenchArguments, Failure, Printer};
-use crate::demo::clocks::ahead_ms;
+use crate::launcher::clocks::ahead_ms;
 
 /// The time that the second of the cut is compared with.
 const BEFORE: Duration = Duration::from_secs(10);
@@ -96,8 +96,7 @@ pub(super) async fn set_clocks(province: &Province, midnight: LogTime, left: Dur
     let comes = Instant::now() + left;
     let asked_ms = ahead_ms(LogTime(midnight.0 - millis(left)), &TokioClock::new());
     for node in &province.nodes {
-        let answer =
-            province.caller.post(std::slice::from_ref(&node.bench_url), "/bench/clock", &asked_ms.into()).await?;
+        let answer = province.caller.post(&[bench_url(node)], "/bench/clock", &asked_ms.into()).await?;
         if read::<i64>(answer)? != asked_ms {
             return Err(Failure::check("midnight came while the accounts were opened".to_owned()));
         }

@@ -16,7 +16,7 @@ use mpss_domain::Msisdn;
 use mpss_routing::{national_plan, subscribers_of};
 
 use crate::command_line::{BenchArguments, BenchTarget, Failure, Printer};
-use crate::demo::place::Folder;
+use crate::launcher::DataDir;
 
 mod count;
 mod disk;
@@ -39,7 +39,7 @@ mod usage;
 use door::Errand;
 use http1::Manner;
 use latency::figure;
-use processes::Province;
+use processes::{Province, bench_url};
 use proposer::{Done, Load, Purchases};
 use report::{Aftermath, Measured, Report};
 use shop::Shop;
@@ -60,21 +60,14 @@ const REST_MAX: Duration = Duration::from_secs(300);
 
 /// Carries out `mpss bench`.
 pub(crate) fn run(arguments: &BenchArguments, printer: &mut Printer) -> Result<(), Failure> {
-    let mut folder = Folder::open(arguments.data_dir.as_deref(), "bench")?;
+    let mut folder = DataDir::open(arguments.data_dir.as_deref(), "bench")?;
     // One thread: the load must not take more of the machine than it needs.
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
         .map_err(|error| Failure::start(format!("no runtime: {error}")))?;
     let ended = runtime.block_on(bench(arguments, folder.path(), printer));
-    if let Err(failure) = ended {
-        let kept = folder.keep();
-        return Err(Failure {
-            what: format!("{}\nlogs and data are kept in {}", failure.what, kept.display()),
-            ..failure
-        });
-    }
-    Ok(())
+    ended.map_err(|failure| folder.keep_for(failure))
 }
 
 async fn bench(arguments: &BenchArguments, folder: &std::path::Path, printer: &mut Printer) -> Result<(), Failure> {
@@ -179,7 +172,7 @@ impl Bench<'_> {
 
     /// The numbers of the first so many accounts.
     fn buyers(&self, accounts: u64) -> Vec<Msisdn> {
-        let province = self.province.nodes[0].place.province();
+        let province = self.province.nodes[0].province_id();
         let plan = national_plan();
         let numbers = subscribers_of(&plan, province);
         (0..accounts).filter_map(|position| numbers.at(position)).collect()
@@ -246,7 +239,7 @@ impl Bench<'_> {
         let outbox_waiting = self.rest().await?;
         let all_ms = proposer::millis(before.elapsed());
         let usage = before.until_now(self.province);
-        let leader = self.province.leader().await?.process.name();
+        let leader = self.province.leader().await?.name();
         Ok(Measured::new(name, done, usage, &Aftermath { leader, outbox_waiting, all_ms }))
     }
 
@@ -289,7 +282,7 @@ impl Bench<'_> {
 /// Size of the leader's state, in rows.
 async fn rows(province: &Province) -> Result<proposer::Rows, Failure> {
     let leader = province.leader().await?;
-    let answer = province.caller.get(std::slice::from_ref(&leader.bench_url), "/bench/state").await?;
+    let answer = province.caller.get(&[bench_url(leader)], "/bench/state").await?;
     read(answer)
 }
 
@@ -300,7 +293,7 @@ async fn ask_leader<T: serde::de::DeserializeOwned>(
 ) -> Result<T, Failure> {
     let leader = province.leader().await?;
     let body = serde_json::to_value(ask).map_err(|error| Failure::check(error.to_string()))?;
-    read(province.caller.post(std::slice::from_ref(&leader.bench_url), path, &body).await?)
+    read(province.caller.post(&[bench_url(leader)], path, &body).await?)
 }
 
 fn read<T: serde::de::DeserializeOwned>(answer: mpss_api_types::Response) -> Result<T, Failure> {

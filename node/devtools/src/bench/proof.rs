@@ -3,8 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use mpss_api_types::{fen, yuan};
-use serde_json::Value;
+use mpss_api_types::yuan;
 
 use super::door;
 use super::http1::ID_BYTES;
@@ -13,6 +12,7 @@ use super::processes::Province;
 use super::proposer::Done;
 use super::shop::Shop;
 use crate::command_line::{Failure, Paint, Printer};
+use crate::launcher::{Books, Ledgers};
 
 /// Acknowledged purchases and money, to be compared with the books.
 #[derive(Default)]
@@ -58,10 +58,12 @@ impl Acknowledged {
             }
             Err(error) => wrong.push(format!("orders could not be looked up: {error}")),
         }
-        let books = self.books(province).await?;
-        wrong.extend(self.books_differ(&books, shops, price));
+        let ledgers = Ledgers::read(&province.cluster).await;
+        let books = ledgers.books.get(&province.id).ok_or_else(|| Failure::check(ledgers.lagging.join("\n")))?;
+        wrong.extend(ledgers.permanent_violations());
+        wrong.extend(self.books_differ(books, shops, price));
         if wrong.is_empty() {
-            let (debits, purchases) = (books["debits"].as_str().unwrap_or_default(), figure(self.purchases));
+            let (debits, purchases) = (yuan(books.debits), figure(self.purchases));
             printer.line(format!("  debits = credits = {debits}; SPs are owed exactly {purchases} purchases"));
             return Ok(());
         }
@@ -72,58 +74,36 @@ impl Acknowledged {
         Err(Failure::check(wrong.join("\n")))
     }
 
-    async fn books(&self, province: &Province) -> Result<Value, Failure> {
-        let leader = province.leader().await?.place.url();
-        Ok(province.caller.get(&[leader], "/v1/trial-balance").await?.body)
-    }
-
-    fn books_differ(&self, books: &Value, shops: &[&Shop], price: i64) -> Vec<String> {
-        let mut wrong = Vec::new();
-        let amount = |value: &Value| value.as_str().and_then(fen);
-        let (debits, credits) = (amount(&books["debits"]), amount(&books["credits"]));
-        if debits.is_none() || debits != credits {
-            wrong.push(format!("debits {} and credits {} do not balance", books["debits"], books["credits"]));
-        }
+    /// Compares what the SPs are owed with the acknowledged purchases.
+    fn books_differ(&self, books: &Books, shops: &[&Shop], price: i64) -> Option<String> {
         let sps: BTreeSet<String> =
             shops.iter().flat_map(|shop| &shop.sps).map(|sp| format!("sp_payable:{sp}")).collect();
-        let lines = books["accounts"].as_array().map(Vec::as_slice).unwrap_or_default();
-        let owed: i128 = lines
-            .iter()
-            .filter(|line| line["name"].as_str().is_some_and(|name| sps.contains(name)))
-            .filter_map(|line| Some(amount(&line["credit"])? - amount(&line["debit"])?))
-            .sum();
+        let owed = -books.balance(|name| sps.contains(name));
         let least = i128::from(self.purchases) * i128::from(price);
         let most = least + i128::from(self.unknown) * i128::from(price);
-        if owed < least || owed > most {
+        (owed < least || owed > most).then(|| {
             let (owed, least, most) = (yuan(owed), yuan(least), yuan(most));
-            wrong.push(format!("SPs are owed {owed}, and must be owed {least} (with what is unknown at most {most})"));
-        }
-        wrong
+            format!("SPs are owed {owed}, and must be owed {least} (with what is unknown at most {most})")
+        })
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]
     fn a_purchase_lost_or_made_twice_is_found() {
         let shop = Shop { products: Vec::new(), sps: vec!["S1".into()] };
-        let books = |credit: &str| {
-            json!({ "debits": "1.00", "credits": "1.00", "accounts": [
-                { "name": "sp_payable:S1", "debit": "0.00", "credit": credit },
-                { "name": "sp_payable:S2", "debit": "0.00", "credit": "9.00" },
-            ] })
+        let books = |credit: i128| Books {
+            lines: [("sp_payable:S1".to_owned(), (0, credit)), ("sp_payable:S2".to_owned(), (0, 900))].into(),
+            ..Books::default()
         };
         let ten = Acknowledged { purchases: 10, ..Acknowledged::default() };
-        assert!(ten.books_differ(&books("0.10"), &[&shop], 1).is_empty());
-        assert_eq!(ten.books_differ(&books("0.09"), &[&shop], 1).len(), 1, "lost");
-        assert_eq!(ten.books_differ(&books("0.11"), &[&shop], 1).len(), 1, "twice");
+        assert!(ten.books_differ(&books(10), &[&shop], 1).is_none());
+        assert!(ten.books_differ(&books(9), &[&shop], 1).is_some(), "lost");
+        assert!(ten.books_differ(&books(11), &[&shop], 1).is_some(), "twice");
         let one_unknown = Acknowledged { purchases: 10, unknown: 1, ..Acknowledged::default() };
-        assert!(one_unknown.books_differ(&books("0.11"), &[&shop], 1).is_empty());
-        let torn = json!({ "debits": "1.00", "credits": "1.01", "accounts": [] });
-        assert_eq!(Acknowledged::default().books_differ(&torn, &[&shop], 1).len(), 1);
+        assert!(one_unknown.books_differ(&books(11), &[&shop], 1).is_none());
     }
 }

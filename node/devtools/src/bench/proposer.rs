@@ -3,7 +3,7 @@
 //! and only on loopback.
 
 use std::collections::BTreeMap;
-use std::net::{SocketAddr, TcpListener};
+use std::net::TcpListener;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -47,10 +47,10 @@ const TRIES_MAX: u32 = 2_000;
 ///
 /// # Errors
 /// When no loopback port is free.
-pub(crate) fn listen(context: Context, clock: Arc<MovableClock>) -> Result<SocketAddr, Failure> {
+pub(crate) fn listen(context: Context, clock: Arc<MovableClock>) -> Result<(), Failure> {
     let failed = |error: std::io::Error| Failure::start(format!("cannot open the benchmark endpoint: {error}"));
-    let listener = TcpListener::bind("127.0.0.1:0").map_err(failed)?;
-    let address = listener.local_addr().map_err(failed)?;
+    // Development mode leaves the port of the metrics listener unused.
+    let listener = TcpListener::bind(("127.0.0.1", context.settings.listen.metrics.port())).map_err(failed)?;
     let router = Router::new()
         .route("/bench/load", post(load))
         .route("/bench/purchases", post(purchases))
@@ -69,7 +69,7 @@ pub(crate) fn listen(context: Context, clock: Arc<MovableClock>) -> Result<Socke
     let (sender, shutdown) = tokio::sync::watch::channel(false);
     std::mem::forget(sender);
     tokio::spawn(mpss_simulators::serve(listener, router, shutdown));
-    Ok(address)
+    Ok(())
 }
 
 /// Accounts to be opened and filled.

@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::latency::figure;
 use super::many_accounts::{self, ManyAccounts};
-use super::processes::Province;
+use super::processes::{Province, bench_url, usage_of};
 use super::proposer::{Done, Load, Purchases, Rows, millis};
 use super::{ask_leader, read, rows, shop};
 use crate::command_line::{Align, BenchArguments, Failure, Printer, Table};
@@ -53,10 +53,10 @@ pub(super) async fn measure(
     printer.heading(format!("{} accounts; replicas: {}", figure(accounts), arguments.replicas));
     let (open_orders, bytes_per_open_order) = open_orders(&folder.join("orders"), accounts.min(ORDERS_MAX)).await?;
     printer.line(format!("  {} open orders: {} bytes each", figure(open_orders), figure(bytes_per_open_order)));
-    let mut province = Province::start_of(folder, arguments.replicas).await?;
+    let province = Province::start_of(folder, arguments.replicas).await?;
     let follower = follower(&province).await?;
     let mut scale = Scale { accounts, open_orders, bytes_per_open_order, ..Scale::default() };
-    let (_, resident, start) = fresh_start(&mut province, follower).await?;
+    let (_, resident, start) = fresh_start(&province, follower).await?;
     (scale.empty_resident_bytes, scale.empty_start_ms) = (resident, start);
 
     let begun = Instant::now();
@@ -64,7 +64,7 @@ pub(super) async fn measure(
     printer.line(format!("  opened and filled in {} s", begun.elapsed().as_secs()));
     texts_sent(&province).await?;
     printer.line(format!("  all texts sent after {} s", begun.elapsed().as_secs()));
-    let (snapshot, resident, start) = fresh_start(&mut province, follower).await?;
+    let (snapshot, resident, start) = fresh_start(&province, follower).await?;
     (scale.snapshot_ms, scale.with_accounts_resident_bytes, scale.with_accounts_start_ms) = (snapshot, resident, start);
 
     scale.bytes_per_account = resident.saturating_sub(scale.empty_resident_bytes) / accounts;
@@ -89,17 +89,17 @@ async fn load(province: &Province, accounts: u64) -> Result<(), Failure> {
 /// Open orders, and the bytes of memory for each, with its payment, its notice and its answer. In a small province: beside gigabytes
 /// of accounts they would be lost in what the allocator keeps.
 async fn open_orders(folder: &Path, orders: u64) -> Result<(u64, u64), Failure> {
-    let mut province = Province::start_of(folder, 1).await?;
+    let province = Province::start_of(folder, 1).await?;
     let number = follower(&province).await?;
     load(&province, orders).await?;
     let shop = shop::open(&province, 1).await?;
     texts_sent(&province).await?;
-    let (_, without, _) = fresh_start(&mut province, number).await?;
-    province.caller.put(&[province.map.sp_url()], "/simulator/sps/bench-1-0", &json!({ "mode": "silent" })).await?;
+    let (_, without, _) = fresh_start(&province, number).await?;
+    province.caller.put(&[province.cluster.sp_url()], "/simulator/sps/bench-1-0", &json!({ "mode": "silent" })).await?;
     let ask = Purchases { is_paced: false, run: 2, ..Purchases::counted(&shop, orders, orders) };
     let open = ask_leader::<Done>(&province, "/bench/purchases", &ask).await?.acknowledged;
     notices_only(&province, open).await?;
-    let (_, with, _) = fresh_start(&mut province, number).await?;
+    let (_, with, _) = fresh_start(&province, number).await?;
     Ok((open, with.saturating_sub(without) / open.max(1)))
 }
 
@@ -119,44 +119,39 @@ fn print(scale: &Scale, printer: &mut Printer) {
 
 /// The number of a replica that does not lead, or of the only one.
 pub(super) async fn follower(province: &Province) -> Result<u64, Failure> {
-    let leader = province.leader().await?.place.number;
-    let number = province.nodes.iter().map(|node| node.place.number).find(|number| *number != leader);
+    let leader = province.leader().await?.number;
+    let number = province.nodes.iter().map(|node| node.number).find(|number| *number != leader);
     Ok(number.unwrap_or(leader))
 }
 
 /// Has `number` take a snapshot, restarts it, and returns how long the snapshot took (ms), its
 /// memory (bytes) and how long its start took (ms).
-pub(super) async fn fresh_start(province: &mut Province, number: u64) -> Result<(u64, u64, u64), Failure> {
+pub(super) async fn fresh_start(province: &Province, number: u64) -> Result<(u64, u64, u64), Failure> {
     let target = rows(province).await?.index;
     caught_up(province, number, target).await?;
-    let node = province.nodes.iter().find(|node| node.place.number == number).expect("one of its nodes");
-    let url = std::slice::from_ref(&node.bench_url);
+    let node = province.node(number);
+    let url = &[bench_url(node)];
     let taken = province.caller.post(url, "/bench/snapshot", &json!({})).await?;
     if !taken.is_success() || taken.body["error"].is_string() {
         return Err(Failure::check(format!("no snapshot: {taken}")));
     }
     let snapshot = taken.body["took_ms"].as_u64().unwrap_or_default();
-    let started = millis(province.restart(number).await?.started_in);
+    let started = millis(province.restart(number).await?);
     caught_up(province, number, target).await?;
-    let node = province.nodes.iter().find(|node| node.place.number == number).expect("one of its nodes");
-    Ok((snapshot, node.process.usage().resident_bytes, started))
+    Ok((snapshot, usage_of(node).resident_bytes, started))
 }
 
 async fn caught_up(province: &Province, number: u64, target: u64) -> Result<(), Failure> {
-    let node = province.nodes.iter().find(|node| node.place.number == number).expect("one of its nodes");
+    let node = province.node(number);
     let give_up = Instant::now() + CATCH_UP_MAX;
     loop {
-        let answer = province.caller.get(std::slice::from_ref(&node.bench_url), "/bench/state").await?;
+        let answer = province.caller.get(&[bench_url(node)], "/bench/state").await?;
         let rows: Rows = read(answer)?;
         if rows.index >= target {
             return Ok(());
         }
         if Instant::now() > give_up {
-            return Err(Failure::check(format!(
-                "{} stands at {} and not at {target}",
-                node.process.name(),
-                rows.index
-            )));
+            return Err(Failure::check(format!("{} stands at {} and not at {target}", node.name(), rows.index)));
         }
         tokio::time::sleep(LOOK_PAUSE).await;
     }

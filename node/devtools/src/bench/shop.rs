@@ -31,11 +31,11 @@ pub(super) async fn open(province: &Province, count: u32) -> Result<Shop, Failur
 
 /// The same, with products of this scope.
 pub(super) async fn open_for(province: &Province, count: u32, scope: &str) -> Result<Shop, Failure> {
-    let leader = province.leader().await?.place.url();
+    let leader = province.leader().await?.url();
     let doors = [leader];
     let mut shop = Shop { products: Vec::new(), sps: Vec::new() };
     for number in 0..count {
-        let notice_url = format!("{}/sps/bench-{count}-{number}/notices", province.map.sp_url());
+        let notice_url = format!("{}/sps/bench-{count}-{number}/notices", province.cluster.sp_url());
         let sp =
             province.caller.call(&doors, &endpoints::admit_sp(&format!("SP {number} of {count}"), &notice_url)).await?;
         let sp = sp["sp_id"].as_str().unwrap_or_default().to_owned();

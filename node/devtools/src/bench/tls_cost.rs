@@ -5,17 +5,18 @@ use std::path::Path;
 
 use super::http1::Manner;
 use super::latency::figure;
-use super::processes::{Links, Province};
+use super::processes::Province;
 use super::proof::Acknowledged;
 use super::{Bench, PRICE, shop};
 use crate::command_line::{BenchArguments, Failure, Printer};
+use crate::launcher::Mode;
 
 /// The rate with TLS, in percent of that without.
 pub(super) async fn measure(arguments: &BenchArguments, folder: &Path, printer: &mut Printer) -> Result<u64, Failure> {
     printer.heading("HTTP door with and without TLS between replicas and provinces; every third purchase is roaming");
     let mut sides = Vec::new();
-    for (name, links) in [("tls", Links::Tls), ("clear", Links::Clear)] {
-        let (province, home) = Province::start_with_neighbour(&folder.join(name), links).await?;
+    for (name, mode) in [("tls", Mode::Development), ("clear", Mode::Plaintext)] {
+        let (province, home) = Province::start_with_neighbour(&folder.join(name), mode).await?;
         let buyers = Bench { arguments, province: &province, visitors: None }.load(printer).await?;
         let visitors = Bench { arguments, province: &home, visitors: None }.load(printer).await?;
         let roaming = shop::open_for(&province, arguments.sps, "roaming").await?;
@@ -47,7 +48,7 @@ pub(super) async fn measure(arguments: &BenchArguments, folder: &Path, printer: 
 
 /// Other provinces ask the first node. If it led on one side alone, the other would have a further hop in each payment.
 async fn lead_at_first_node(home: &Province) -> Result<(), Failure> {
-    let (leader, first) = (&home.leader().await?.place, home.nodes[0].place.number);
+    let (leader, first) = (home.leader().await?, home.nodes[0].number);
     if leader.number != first {
         let transfer = serde_json::json!({ "change": "transfer_leadership", "node": first });
         home.caller.post(&[leader.url()], "/v1/cluster/members", &transfer).await?;

@@ -52,7 +52,7 @@ pub(super) enum Subcommand {
     /// Benchmark one province on this machine: purchases per second
     ///
     /// Starts three replicas of one province as three processes with generated settings in a temporary
-    /// folder, and the simulators as two more; measures the disk's durable write rate, the HTTP API,
+    /// folder, and the simulators in this one; measures the disk's durable write rate, the HTTP API,
     /// the proposer, one hot SP against many; then checks the books and that every acknowledged
     /// purchase exists. Load generator and replicas share this machine's cores: read figures as a
     /// floor.
@@ -78,6 +78,9 @@ pub(super) enum Subcommand {
     /// Run a node with the unauthenticated benchmark endpoint on a loopback port; started by `mpss bench`
     #[command(hide = true)]
     BenchNode(ServeArguments),
+    /// Run a node that creates the built-in users in production mode too; started by the system tests
+    #[command(hide = true)]
+    TestNode(ServeArguments),
     #[command(flatten)]
     Server(server::Subcommand),
 }
@@ -110,7 +113,7 @@ pub(crate) struct DemoArguments {
 
     /// Business time at the start (RFC 3339), past or future; PUT /simulator/clock at simulators.clock of the ready file
     /// sets it forward
-    #[arg(long, value_name = "TIME", value_parser = crate::demo::clocks::moment)]
+    #[arg(long, value_name = "TIME", value_parser = crate::launcher::clocks::moment)]
     pub starts_at: Option<LogTime>,
     /// Keep state (and ports) in this folder; without it a temporary folder is used and removed
     #[arg(long, value_name = "DIR")]
@@ -163,7 +166,7 @@ pub(crate) struct SandboxArguments {
 
     /// Business time at the start (RFC 3339), past or future; PUT /simulator/clock at simulators.clock of the ready file
     /// sets it forward
-    #[arg(long, value_name = "TIME", value_parser = crate::demo::clocks::moment)]
+    #[arg(long, value_name = "TIME", value_parser = crate::launcher::clocks::moment)]
     pub starts_at: Option<LogTime>,
     /// Random seed of the fault rates
     #[arg(long, value_name = "N", default_value_t = 1)]

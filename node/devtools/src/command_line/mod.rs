@@ -4,6 +4,7 @@ use std::process::ExitCode;
 
 use clap::FromArgMatches;
 use mpss_node::command_line as server;
+pub(crate) use mpss_node::command_line::secret_files::pepper;
 pub(crate) use mpss_node::command_line::{
     Align, Failure, Paint, Printer, Table, client_runtime, pad, ready_file, stop_signal, told, verify_close, wrap,
 };
@@ -33,6 +34,7 @@ pub fn run() -> ExitCode {
         Subcommand::BenchNode(arguments) => {
             server::serve::run(&arguments, &mut serve::BenchNode::default(), &mut printer)
         }
+        Subcommand::TestNode(arguments) => server::serve::run(&arguments, &mut serve::TestNode, &mut printer),
         Subcommand::Server(server::Subcommand::Serve(arguments)) => {
             server::serve::run(&arguments, &mut serve::TestClock, &mut printer)
         }

@@ -18,6 +18,22 @@ impl Extension for TestClock {
     }
 }
 
+/// Like [`TestClock`], and creates the built-in users and channels in production mode.
+pub(super) struct TestNode;
+
+impl Extension for TestNode {
+    fn wrap_clock(&mut self, system: Arc<dyn Clock>) -> Arc<dyn Clock> {
+        with_test_offset(system)
+    }
+
+    fn on_start(&mut self, context: &Context) -> Result<(), Failure> {
+        if !context.settings.auth.is_development() {
+            tokio::spawn(crate::launcher::credentials::provision(context.clone()));
+        }
+        Ok(())
+    }
+}
+
 /// Opens the benchmark endpoint, which can also advance the node's clock.
 #[derive(Default)]
 pub(super) struct BenchNode {
@@ -31,9 +47,8 @@ impl Extension for BenchNode {
         clock
     }
 
-    fn on_start(&mut self, context: &Context) -> Result<Vec<(&'static str, String)>, Failure> {
+    fn on_start(&mut self, context: &Context) -> Result<(), Failure> {
         let clock = self.clock.take().expect("the clock is wrapped before the node starts");
-        let address = crate::bench::proposer::listen(context.clone(), clock)?;
-        Ok(vec![("bench_url", format!("http://{address}"))])
+        crate::bench::proposer::listen(context.clone(), clock)
     }
 }

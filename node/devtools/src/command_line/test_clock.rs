@@ -4,12 +4,14 @@ use std::sync::Arc;
 
 use mpss_runtime::{Clock, MovableClock};
 
+use crate::launcher::process::CLOCK_OFFSET_VARIABLE;
+
 /// Returns `system` with business time shifted by `MPSS_TEST_CLOCK_OFFSET_MS`.
 ///
 /// Only builds with the `mutants` feature read the variable; all others return `system` unchanged.
 pub(super) fn with_test_offset(system: Arc<dyn Clock>) -> Arc<dyn Clock> {
     if cfg!(feature = "mutants")
-        && let Some(offset_ms) = std::env::var("MPSS_TEST_CLOCK_OFFSET_MS").ok().and_then(|text| text.parse().ok())
+        && let Some(offset_ms) = std::env::var(CLOCK_OFFSET_VARIABLE).ok().and_then(|text| text.parse().ok())
     {
         return MovableClock::new(system, offset_ms);
     }

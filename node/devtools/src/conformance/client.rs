@@ -22,7 +22,7 @@ impl SandboxClient {
     pub(super) fn new(url: &str) -> Result<Self, Failure> {
         let url = url.trim_end_matches('/').to_owned();
         // Another name for each run: what one run asks is not what another one has asked.
-        let mut name = crate::demo::place::pepper();
+        let mut name = crate::command_line::pepper();
         name.truncate(16);
         Ok(Self { caller: development::client(format!("conformance-{name}")), url })
     }

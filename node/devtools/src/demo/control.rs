@@ -14,38 +14,39 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::routing::{get, post};
 use axum::{Json, Router};
-use mpss_api::development;
 use mpss_domain::{Command, LogTime, ProvinceId, Verb};
 use mpss_runtime::{Clock, MovableClock};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::clocks::moment;
-use super::fleet::{Fleet, READY_MAX};
-use super::nation::LOOK_PAUSE;
-use super::place::Place;
 use crate::command_line::Failure;
+use crate::launcher::clocks::moment;
+use crate::launcher::{Cluster, Node};
 
 /// How long timers that a move made due are waited for, and the door of a stopped node to close.
 const SETTLE_MAX: Duration = Duration::from_secs(5);
+/// Timeout for a province's log to reach a new time.
+const REACH_TIMEOUT: Duration = Duration::from_secs(90);
+/// Interval between two checks of a condition.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 type Refused = (StatusCode, Json<Value>);
 type Answer = Result<Json<Value>, Refused>;
 
 #[derive(Clone)]
 struct Control {
-    fleet: Arc<Fleet>,
+    cluster: Arc<Cluster>,
     /// One change at a time: a node must not be started twice, nor stopped while its log time is waited for.
     turn: Arc<tokio::sync::Mutex<()>>,
 }
 
 /// The routes of the door.
-pub(super) fn router(fleet: Arc<Fleet>) -> Router {
+pub(super) fn router(cluster: Arc<Cluster>) -> Router {
     Router::new()
         .route("/simulator/clock", get(show_clock).put(set_clock))
         .route("/simulator/nodes/{name}/stop", post(stop))
         .route("/simulator/nodes/{name}/start", post(start))
-        .with_state(Control { fleet, turn: Arc::default() })
+        .with_state(Control { cluster, turn: Arc::default() })
 }
 
 #[derive(Deserialize)]
@@ -57,7 +58,7 @@ struct Setting {
 }
 
 async fn show_clock(State(control): State<Control>) -> Json<Value> {
-    let clocks = &control.fleet.clocks;
+    let clocks = &control.cluster.clocks;
     let provinces: BTreeMap<_, _> =
         clocks.provinces.iter().map(|(code, clock)| (code.to_string(), shown(clock))).collect();
     Json(json!({ "at": shown(&clocks.outside), "provinces": provinces }))
@@ -67,7 +68,7 @@ async fn set_clock(State(control): State<Control>, body: Bytes) -> Answer {
     let invalid = |detail: String| refused(StatusCode::BAD_REQUEST, "invalid_request", &detail);
     let setting: Setting = serde_json::from_slice(&body).map_err(|error| invalid(error.to_string()))?;
     let at = moment(&setting.at).map_err(|what| invalid(format!("at: {what}")))?;
-    let clocks = &control.fleet.clocks;
+    let clocks = &control.cluster.clocks;
     let known = |code: String| {
         let province = code.parse().ok().filter(|province| clocks.provinces.contains_key(province));
         province.ok_or_else(|| invalid(format!("province: there is no {code:?} here")))
@@ -82,20 +83,22 @@ async fn set_clock(State(control): State<Control>, body: Bytes) -> Answer {
     }
     clocks.advance(only, at).map_err(failed)?;
     let moved = clocks.provinces.keys().filter(|province| only.is_none_or(|only| only == **province));
-    futures::future::try_join_all(moved.map(|province| reach(&control.fleet, *province, at))).await.map_err(failed)?;
+    futures::future::try_join_all(moved.map(|province| reach(&control.cluster, *province, at)))
+        .await
+        .map_err(failed)?;
     Ok(show_clock(State(control.clone())).await)
 }
 
 /// Waits until every running replica of a province has applied an entry of `at` or later, and the timers due by then
 /// have fired. A province without a majority catches up when it has one again.
-async fn reach(fleet: &Fleet, province: ProvinceId, at: LogTime) -> Result<(), Failure> {
+async fn reach(cluster: &Cluster, province: ProvinceId, at: LogTime) -> Result<(), Failure> {
     let begun = Instant::now();
-    while let Some(nodes) = fleet.quorum(province) {
+    while let Some(nodes) = Node::quorum(&cluster.nodes(), province) {
         let is_there = |state: &mpss_domain::State| {
             state.now() >= at && (state.next_timer().is_none_or(|due| due > at) || begun.elapsed() > SETTLE_MAX)
         };
         let Some(behind) = nodes.iter().find(|node| !node.replica.read(is_there)) else { break };
-        if begun.elapsed() > READY_MAX {
+        if begun.elapsed() > REACH_TIMEOUT {
             return Err(Failure::check(format!("the log of province {province} has not reached {at}")));
         }
         match behind.replica.propose(Command::internal(Verb::Tick)).await {
@@ -104,40 +107,39 @@ async fn reach(fleet: &Fleet, province: ProvinceId, at: LogTime) -> Result<(), F
                 let _ =
                     futures::future::join_all(nodes.iter().map(|node| node.replica.read_at(reply.index, |_| ()))).await;
             }
-            Err(_) => tokio::time::sleep(LOOK_PAUSE).await,
+            Err(_) => tokio::time::sleep(POLL_INTERVAL).await,
         }
     }
     Ok(())
 }
 
 async fn stop(State(control): State<Control>, Path(name): Path<String>) -> Answer {
-    let place = control.place(&name)?;
+    let node = control.node(&name)?;
     let _turn = control.turn.lock().await;
-    control.fleet.kill(place);
+    node.kill();
     // Its threads end a moment later, and nobody must be served after this answer.
     let give_up = Instant::now() + SETTLE_MAX;
-    while tokio::net::TcpStream::connect(place.public).await.is_ok() && Instant::now() < give_up {
-        tokio::time::sleep(LOOK_PAUSE).await;
+    while tokio::net::TcpStream::connect(node.public).await.is_ok() && Instant::now() < give_up {
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
     Ok(Json(json!({ "node": name, "running": false })))
 }
 
 async fn start(State(control): State<Control>, Path(name): Path<String>) -> Answer {
-    let place = control.place(&name)?;
+    let node = control.node(&name)?;
     let _turn = control.turn.lock().await;
-    control.fleet.start(place).await.map_err(failed)?;
+    control.cluster.start_node(&node).await.map_err(failed)?;
     // Without a majority it can not become ready, and whoever starts one node after the other would wait for ever.
-    if control.fleet.quorum(place.province()).is_some() {
-        let caller = development::client("control");
-        control.fleet.ready(&caller, place).await.map_err(failed)?;
+    if Node::quorum(&control.cluster.nodes(), node.province_id()).is_some() {
+        control.cluster.ready(&node).await.map_err(failed)?;
     }
     Ok(Json(json!({ "node": name, "running": true })))
 }
 
 impl Control {
-    fn place(&self, name: &str) -> Result<&Place, Refused> {
-        let place = self.fleet.places.iter().find(|place| place.name() == name);
-        place.ok_or_else(|| refused(StatusCode::NOT_FOUND, "node_not_found", "a node is named like 44-1"))
+    fn node(&self, name: &str) -> Result<Arc<Node>, Refused> {
+        let node = self.cluster.nodes().into_iter().find(|node| node.name() == name);
+        node.ok_or_else(|| refused(StatusCode::NOT_FOUND, "node_not_found", "a node is named like 44-1"))
     }
 }
 

@@ -1,80 +1,47 @@
 //! `mpss demo`: a nation in one process, and the scripted day that shows what it does.
 //!
 //! ```text
-//!  place   ports, folders, settings files        stage   one line for each step, compared with what must be
-//!  nation  nodes on threads of their own         day     the scenes, in their order
-//!  fleet   the nodes that run, and their clocks  books   the books of all provinces, and the proof
-//!  live    what stays up after the day           control testers move the clock, stop and start nodes
+//!  nation  the cluster, on threads               stage   one line for each step, compared with what must be
+//!  control testers move the clock, stop nodes    day     the scenes, in their order
+//!  live    what stays up after the day           books   the books of all provinces, and the proof
 //! ```
 //!
 //! Everything the day does goes through the public HTTP interface. A node is killed by dropping its
 //! runtime, so nothing of it gets a chance to clean up.
 
-use std::fs::OpenOptions;
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use mpss_domain::{LogTime, ProvinceId};
-use mpss_simulators::sms::SmsSimulator;
+use mpss_domain::ProvinceId;
 
 use crate::command_line::stop_signal::StopSignal;
 use crate::command_line::{Breakage, DemoArguments, Failure, Paint, Printer, client_runtime, ready_file};
+use crate::launcher::{DataDir, Mode, Plan, Runner};
 
 mod books;
 mod cast;
-pub(crate) mod certificates;
-pub(crate) mod clocks;
 mod control;
 mod day;
-mod fleet;
 mod live;
 pub(crate) mod nation;
-mod node_threads;
 pub(crate) mod payout_account;
-pub(crate) mod place;
 mod secure;
-mod sp_events;
 mod stage;
 
-use mpss_node::telemetry::{LogTarget, start_logs};
-use nation::{Nation, Progress};
-use place::{Folder, Map};
+use nation::Nation;
 use stage::Stage;
-
-/// Log file of a node, below the data folder.
-const LOG_FILE: &str = "mpss.log";
-/// Settings of the demo's nodes that differ from the defaults: segments stay small, so that twelve nodes do not pre-write
-/// gigabytes; leaders may be silent for longer, because all nodes wait for the same processors.
-const SETTINGS: [&str; 4] = [
-    "replication.segment_bytes = 8388608",
-    "replication.heartbeat_ms = 100",
-    "replication.election_min_ms = 400",
-    "replication.election_max_ms = 800",
-];
 
 /// Carries out `mpss demo`.
 pub(crate) fn run(arguments: &DemoArguments, printer: &mut Printer) -> Result<(), Failure> {
     if let Some(Breakage::Books) = arguments.breakage {
         break_books()?;
     }
-    let mut folder = Folder::open(arguments.data_dir.as_deref(), "demo")?;
-    let log = folder.path().join(LOG_FILE);
-    let file = OpenOptions::new().create(true).append(true).open(&log);
-    let file = file.map_err(|error| Failure::start(format!("{}: {error}", log.display())))?;
-    start_logs(&arguments.log, "text", LogTarget::File(file))
-        .map_err(|error| Failure::usage(error.replace("telemetry.log", "--log")))?;
+    let mut folder = DataDir::open(arguments.data_dir.as_deref(), "demo")?;
+    folder.start_logs(&arguments.log)?;
     let runtime = client_runtime()?;
     let ended = runtime.block_on(demo(arguments, folder.path(), printer));
     runtime.shutdown_background();
-    if let Err(failure) = &ended {
-        // What the nodes logged is what explains it.
-        let kept = folder.keep();
-        return Err(Failure {
-            what: format!("{}\nlogs and data are kept in {}", failure.what, kept.display()),
-            ..failure.clone()
-        });
-    }
-    ended
+    ended.map_err(|failure| folder.keep_for(failure))
 }
 
 /// The nodes of this process book one side of clearing only.
@@ -92,16 +59,13 @@ fn break_books() -> Result<(), Failure> {
 async fn demo(arguments: &DemoArguments, folder: &std::path::Path, printer: &mut Printer) -> Result<(), Failure> {
     let mut stop = StopSignal::listen()?;
     let begun = Instant::now();
-    let mut map = Map::open(folder, &nation::provinces())?.with_outside(folder)?;
-    if arguments.secure {
-        map.secure()?;
-    }
-    let is_set = |own: &&str| arguments.set.iter().any(|line| line.split([' ', '=']).next() == own.split(' ').next());
-    let settings: Vec<_> =
-        SETTINGS.into_iter().filter(|own| !is_set(own)).chain(arguments.set.iter().map(String::as_str)).collect();
+    let mode = if arguments.secure { Mode::Production } else { Mode::Development };
+    let plan = Plan::new(Runner::Threads, &nation::provinces(), 3).mode(mode).crowded();
+    let plan = Plan { has_rails: true, has_portal: true, starts_at: arguments.starts_at, ..plan };
+    let plan = arguments.set.iter().fold(plan, Plan::set);
     let mut nation = tokio::select! {
         biased;
-        nation = start(folder, map, &settings, arguments.starts_at, printer) => nation?,
+        nation = start(folder, plan, printer) => nation?,
         signal = stop.wait() => return Err(Failure::start(format!("{signal} before it was ready"))),
     };
     if let Some(file) = arguments.ready_file.as_ref().filter(|_| arguments.secure) {
@@ -121,7 +85,7 @@ async fn demo(arguments: &DemoArguments, folder: &std::path::Path, printer: &mut
         printer.heading(format!("MPSS: the national platform and {provinces} provinces, three nodes each"));
     }
     if let Some(path) = &arguments.ready_file {
-        ready_file::write(path, &nation.urls())?;
+        ready_file::write(path, &nation.ready_file())?;
     }
     if once {
         return play(nation, printer).await;
@@ -150,28 +114,15 @@ async fn serve(nation: Nation, mut stop: StopSignal, printer: &mut Printer) -> R
     ended
 }
 
-async fn start(
-    folder: &std::path::Path,
-    map: Map,
-    settings: &[&str],
-    starts_at: Option<LogTime>,
-    printer: &Printer,
-) -> Result<Nation, Failure> {
+async fn start(folder: &std::path::Path, plan: Plan, printer: &Printer) -> Result<Nation, Failure> {
     let target = if printer.is_terminal() { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
-    let nodes = map.places.len() as u64;
-    // Whose numbers are at home elsewhere is told where to text; in the day it is Guangdong that is asked.
-    let sms = SmsSimulator::new()
-        .bringing_words_to(&map.urls(guangdong()), hex::decode(map.words_key()).expect("hex digits"))
-        .map_err(|error| Failure::start(error.to_string()))?;
+    let nodes: u64 = plan.provinces.iter().map(|(_, replicas)| replicas).sum();
     let bar = ProgressBar::with_draw_target(Some(2 * nodes), target);
     let style = ProgressStyle::with_template("  {bar:32} {pos}/{len} {msg}").expect("a template that is right");
     bar.set_style(style);
-    let started = Nation::start(folder, map, &sms, settings, starts_at, |progress| {
+    let started = Nation::start(folder, plan, |node, state| {
         bar.inc(1);
-        bar.set_message(match progress {
-            Progress::Started(place) => format!("{} started", place.name()),
-            Progress::Ready(place) => format!("{} ready", place.name()),
-        });
+        bar.set_message(format!("{} {state}", node.name()));
     })
     .await;
     bar.finish_and_clear();
@@ -189,11 +140,11 @@ fn introduce(nation: &Nation, printer: &mut Printer, took: Duration) {
         took.as_millis()
     ));
     for province in nation::provinces() {
-        let urls = nation.map().urls(province).join("  ");
+        let urls = nation.urls(province).join("  ");
         printer.line(format!("  {} {province}  {urls}", crate::command_line::pad(province.name_zh(), 8)));
     }
     for province in nation::provinces() {
-        let urls = nation.map().portals(province).join("  ");
+        let urls = nation::portals(nation, province).join("  ");
         printer.line(format!("  {} {province}  {urls}", crate::command_line::pad("门户", 8)));
     }
     for (name, url) in nation.simulators() {
@@ -207,11 +158,11 @@ fn introduce(nation: &Nation, printer: &mut Printer, took: Duration) {
 
 fn invite(nation: &Nation, printer: &mut Printer) {
     let guangdong = guangdong();
-    let Some(door) = nation.map().urls(guangdong).into_iter().next() else { return };
+    let Some(door) = nation.urls(guangdong).into_iter().next() else { return };
     let plan = mpss_routing::national_plan();
     let number = mpss_routing::subscribers_of(&plan, guangdong).at(1_000);
     let number = number.map_or_else(|| "18900000000".to_owned(), |number| number.to_string());
-    let sms = nation.map().sms_url();
+    let sms = nation.sms_url();
     printer.heading("Try it");
     printer.line(format!("  curl {door}/v1/number-plan/{number}"));
     printer.line(format!(
@@ -226,10 +177,10 @@ fn invite(nation: &Nation, printer: &mut Printer) {
     printer.line(format!("  curl {door}/v1/cluster -H 'authorization: Bearer dev-operator'"));
     printer.line(format!("  {door}/operator in a browser, to sign in as any built-in staff user"));
     printer.line(format!("  curl {door}/openapi.json"));
-    let urls = |province| nation.map().urls(province).iter().map(|url| format!(" --url {url}")).collect::<String>();
+    let urls = |province| nation.urls(province).iter().map(|url| format!(" --url {url}")).collect::<String>();
     let all: Vec<_> = nation::provinces().into_iter().map(urls).collect();
     printer.line(format!("  mpss status{}", all.join(" \\\n   ")));
-    printer.line(format!("\ndata and logs in {}; Ctrl-C ends it", nation.folder().display()));
+    printer.line(format!("\ndata and logs in {}; Ctrl-C ends it", nation.dir().display()));
 }
 
 /// Plays the scripted day without telling each step, so that there is something to look at.

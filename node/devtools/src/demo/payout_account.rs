@@ -19,14 +19,13 @@ pub(super) fn custody_account() -> CustodyAccount {
     CustodyAccount { name: "示例支付平台".to_owned(), bank: BANK.to_owned(), number: "3602000001".to_owned() }
 }
 
-/// Sets the payout account of `sp`, and the province's custody account if it has none. Returns the last response, or `None`
-/// under rules that keep no accounts.
-pub(crate) async fn enter(caller: &Client, nodes: &[String], sp: &str) -> Result<Option<Response>, Failure> {
+/// Sets the payout account of `sp`, and the province's custody account if it has none. Returns the last response.
+pub(crate) async fn enter(caller: &Client, nodes: &[String], sp: &str) -> Result<Response, Failure> {
     const POLICY: &str = "/v1/accounting-policy";
     let account = json!({ "bank": BANK, "number": number_of(sp) });
     let mut response = caller.put(nodes, &format!("/v1/sps/{sp}/payout-account"), &account).await?;
     if response.is_success() && caller.get(nodes, POLICY).await?.body["custody_account"]["name"] == "" {
         response = caller.put(nodes, POLICY, &json!({ "custody_account": custody_account() })).await?;
     }
-    Ok(Some(response).filter(|response| response.code() != "not_yet"))
+    Ok(response)
 }

@@ -20,37 +20,37 @@ use serde_json::{Value, json};
 
 use super::nation::{Nation, provinces};
 use super::payout_account;
-use super::place::Place;
 use crate::command_line::{Failure, Printer, ready_file};
+use crate::launcher::Node;
 
 /// The SP that the people of an SP belong to.
 const SP_NAME: &str = "珠江商户";
 
 /// Enters the people, and writes their credentials and the doors to the ready file.
 pub(super) async fn open(nation: &Nation, file: &Path, printer: &mut Printer) -> Result<(), Failure> {
-    let ca = super::certificates::root(nation.folder());
+    let ca = nation.root_certificate();
     let mut ready = json!({ "ca": ca, "simulators": nation.simulators() });
     printer.heading("MPSS: the national platform and 3 provinces, every door as in production");
     for province in provinces() {
-        let (code, places) = (province.to_string(), nation.map().of(province).collect::<Vec<_>>());
-        let urls = |scheme: &str, door: &dyn Fn(&Place) -> Option<std::net::SocketAddr>| {
-            places.iter().filter_map(|place| Some(format!("{scheme}{}", door(place)?))).collect::<Value>()
+        let (code, nodes) = (province.to_string(), nation.nodes_of(province));
+        let urls = |scheme: &str, listener: fn(&Node) -> std::net::SocketAddr| {
+            nodes.iter().map(|node| format!("{scheme}{}", listener(node))).collect::<Value>()
         };
         let doors = json!({
-            "public": urls("https://", &|place| Some(place.public)),
-            "sp": urls("https://", &|place| Some(place.proved?[0])),
-            "operator": urls("https://", &|place| Some(place.proved?[1])),
-            "metrics": urls("http://", &|place| Some(place.proved?[2])),
-            "peer": urls("https://", &|place| Some(place.peer)),
-            "raft": urls("", &|place| Some(place.raft)),
+            "public": urls("https://", |node| node.public),
+            "sp": urls("https://", |node| node.sp),
+            "operator": urls("https://", |node| node.operator),
+            "metrics": urls("http://", |node| node.metrics),
+            "peer": urls("https://", |node| node.peer),
+            "raft": urls("", |node| node.raft),
         });
         printer.line(format!("  {code}  {}/operator", doors["operator"][0].as_str().unwrap_or_default()));
         *if province.is_national() { &mut ready["national"] } else { &mut ready["provinces"][&code] } =
             doors["public"].clone();
-        ready["portals"][&code] = urls("https://", &|place| place.portal);
+        ready["portals"][&code] = urls("https://", |node| node.portal);
         ready["doors"][&code] = doors;
-        let node = nation.context(places[0]).ok_or_else(|| Failure::start("a node was stopped before it was ready"))?;
-        let staffed = staff(&node, &nation.map().sp_url()).await;
+        let node = nodes[0].context().ok_or_else(|| Failure::start("a node was stopped before it was ready"))?;
+        let staffed = staff(&node, &nation.sp_url()).await;
         (ready["people"][&code], ready["tokens"][&code]) =
             staffed.map_err(|error| Failure::start(format!("the people of {province} were not entered: {error}")))?;
     }

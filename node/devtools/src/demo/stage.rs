@@ -200,7 +200,7 @@ impl<'p> Stage<'p> {
 
     /// Public API addresses of a province.
     pub(crate) fn doors(&self, province: ProvinceId) -> Vec<String> {
-        self.nation.map().urls(province)
+        self.nation.urls(province)
     }
 
     /// A step that came out as it must.

@@ -8,8 +8,8 @@ use mpss_routing::{national_plan, subscribers_of};
 use serde_json::{Value, json};
 
 use crate::command_line::Failure;
+use crate::command_line::pepper;
 use crate::demo::payout_account;
-use crate::demo::place::pepper;
 use crate::products::put_on_sale;
 
 /// Everybody's payment password.
@@ -80,9 +80,7 @@ pub(super) async fn play_in(caller: &Client, nodes: &[String], url: &str) -> Res
         }
         subscribers.insert(answer, those);
     }
-    if let Some(answer) = payout_account::enter(caller, nodes, &sp).await? {
-        must("the SP's bank account", answer)?;
-    }
+    must("the SP's bank account", payout_account::enter(caller, nodes, &sp).await?)?;
     let shown = done(Request::get("/v1/keys")).await?.body;
     // An SP needs those of notices.
     let platform_keys =

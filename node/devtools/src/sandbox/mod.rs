@@ -18,7 +18,6 @@ use axum::routing::{get, post, put};
 use axum::{Json, Router};
 use mpss_api::development;
 use mpss_simulators::manner::Temper;
-use mpss_simulators::sms::SmsSimulator;
 use parking_lot::Mutex;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -27,7 +26,7 @@ use tokio::sync::{mpsc, watch};
 use crate::command_line::stop_signal::StopSignal;
 use crate::command_line::{Failure, Printer, SandboxArguments, client_runtime, ready_file};
 use crate::demo::nation::Nation;
-use crate::demo::place::{Folder, Map};
+use crate::launcher::DataDir;
 
 mod cast;
 mod front;
@@ -37,15 +36,10 @@ mod subscribers;
 mod teller;
 
 use cast::Cast;
-use mpss_node::telemetry::{LogTarget, start_logs};
 use seen::Seen;
 pub(crate) use seen::{Direction, Exchange};
-use settings::Secrets;
 use subscribers::Subscribers;
 use teller::Teller;
-
-/// Log file of a node, below the folder.
-const LOG_FILE: &str = "mpss.log";
 
 /// Shared state of the sandbox proxy. Cheap to clone.
 #[derive(Clone)]
@@ -65,19 +59,12 @@ struct Sandbox {
 
 /// Carries out `mpss sandbox`.
 pub(crate) fn run(arguments: &SandboxArguments, printer: &mut Printer) -> Result<(), Failure> {
-    let mut folder = Folder::open(None, "sandbox")?;
-    let log = folder.path().join(LOG_FILE);
-    let file = std::fs::OpenOptions::new().create(true).append(true).open(&log);
-    let file = file.map_err(|error| Failure::start(format!("{}: {error}", log.display())))?;
-    start_logs(&arguments.log, "text", LogTarget::File(file))
-        .map_err(|error| Failure::usage(error.replace("telemetry.log", "--log")))?;
+    let mut folder = DataDir::open(None, "sandbox")?;
+    folder.start_logs(&arguments.log)?;
     let runtime = client_runtime()?;
     let ended = runtime.block_on(serve(arguments, folder.path(), printer));
     runtime.shutdown_background();
-    ended.map_err(|failure| {
-        let kept = folder.keep();
-        Failure { what: format!("{}\nlogs are kept in {}", failure.what, kept.display()), ..failure }
-    })
+    ended.map_err(|failure| folder.keep_for(failure))
 }
 
 async fn serve(arguments: &SandboxArguments, folder: &Path, printer: &mut Printer) -> Result<(), Failure> {
@@ -85,24 +72,16 @@ async fn serve(arguments: &SandboxArguments, folder: &Path, printer: &mut Printe
     let failed = |error: std::io::Error| Failure::start(format!("--listen {}: {error}", arguments.listen));
     let listener = std::net::TcpListener::bind(arguments.listen).map_err(failed)?;
     let url = format!("http://{}", listener.local_addr().map_err(failed)?);
-    let secrets = Secrets::draw();
-    let map = Map::alone(folder, cast::home())?;
-    let sms = SmsSimulator::new()
-        .bringing_words_to(&map.urls(cast::home()), secrets.words_key())
-        .map_err(|error| Failure::start(error.to_string()))?;
-    let lines = secrets.lines();
-    let lines: Vec<_> = lines.iter().map(String::as_str).collect();
     let nation = tokio::select! {
         biased;
-        nation = Nation::start(folder, map, &sms, &lines, arguments.starts_at, |_| {}) => nation?,
+        nation = Nation::start(folder, settings::plan(arguments.starts_at), |_, _| {}) => nation?,
         signal = stop.wait() => return Err(Failure::start(format!("{signal} before it was ready"))),
     };
     let caller = development::client("sandbox");
-    let nodes = nation.map().urls(cast::home());
-    let notice_url =
-        arguments.notice_url.clone().unwrap_or_else(|| format!("{}/sps/sandbox/notices", nation.map().sp_url()));
+    let nodes = nation.urls(cast::home());
+    let notice_url = arguments.notice_url.clone().unwrap_or_else(|| format!("{}/sps/sandbox/notices", nation.sp_url()));
     let cast = cast::play_in(&caller, &nodes, &url).await?;
-    let signers = settings::signers(nation.map(), folder)?;
+    let signers = settings::signers(&nation.nodes()[0].config)?;
     let (crash, mut crashes) = mpsc::unbounded_channel();
     let seen = Seen::new();
     let sandbox = Sandbox {
@@ -119,7 +98,7 @@ async fn serve(arguments: &SandboxArguments, folder: &Path, printer: &mut Printe
     sandbox.cast.lock()["provinces"] = json!({ cast::home().to_string(): nodes });
     sandbox.cast.lock()["cdr_folders"] = nation.folders(|settings| &settings.cdr_folder);
     sandbox.cast.lock()["inboxes"] = nation.folders(|settings| &settings.inbox);
-    tokio::spawn(sandbox.subscribers.clone().answer(sms));
+    tokio::spawn(sandbox.subscribers.clone().answer(nation.sms().clone()));
     let (end, ended) = watch::channel(false);
     tokio::spawn(mpss_simulators::serve(listener, sandbox.router(), ended));
     introduce(&cast, &url, &notice_url, &nation, printer);
@@ -132,9 +111,9 @@ async fn serve(arguments: &SandboxArguments, folder: &Path, printer: &mut Printe
             why = nation.wait_fatal() => break Err(Failure::stopped(why)),
             _ = stop.wait() => break Ok(()),
             Some(()) = crashes.recv() => {
-                let leader = nation.leader(&caller, cast::home()).await?;
-                nation.kill(&leader);
-                nation.restart(&caller, &leader).await?;
+                let leader = nation.leader(cast::home()).await?;
+                leader.kill();
+                nation.restart(&leader).await?;
             }
         }
     };
@@ -192,7 +171,7 @@ fn introduce(cast: &Cast, url: &str, notice_url: &str, nation: &Nation, printer:
         ("keyid (hmac-sha256)", &cast.key_id),
         ("secret, hex", &cast.secret),
         ("its product, 1.00 yuan", &cast.product),
-        ("simulated SP", &nation.map().sp_url()),
+        ("simulated SP", &nation.sp_url()),
         ("clock and nodes", &nation.simulators()["clock"]),
     ] {
         printer.line(format!("  {name:<26} {value}"));

@@ -15,7 +15,7 @@ use std::sync::Mutex;
 use std::time::Instant;
 
 use futures::future::join_all;
-use mpss_tests::country::CountryPlan;
+use mpss_tests::country::{Mode, Plan, UNLIMITED_SUBSCRIBERS};
 use mpss_tests::fixture::{plan, with_country};
 use mpss_tests::seeded::Seeded;
 use mpss_tests::trade::Trade;
@@ -29,8 +29,12 @@ use wrong::wrong;
 const LANES: usize = 8;
 const BODY_BYTES_MAX: usize = 65_536;
 
-fn country() -> CountryPlan {
-    plan(&["44"], 1).setting("door", &format!("body_bytes_max = {BODY_BYTES_MAX}"))
+/// These tests write raw bytes to one socket, which needs the single plaintext listener of development mode.
+fn country() -> Plan {
+    plan(&["44"], 1)
+        .mode(Mode::Development)
+        .set(UNLIMITED_SUBSCRIBERS)
+        .set(format!("door.body_bytes_max = {BODY_BYTES_MAX}"))
 }
 
 async fn requests(trade: Trade<'_>, count: usize) {
@@ -68,5 +72,5 @@ fn thirty_thousand_wrong_requests_are_refused_and_nothing_moves() {
 
 #[test]
 fn what_is_no_http_is_sent_away() {
-    with_country(country().setting("door", "header_deadline_ms = 5000"), broken_http);
+    with_country(country().set("door.header_deadline_ms = 5000"), broken_http);
 }

@@ -4,7 +4,7 @@
 //! ```text
 //!  44 sells and is home      local
 //!  44 sells, 51 is home      roaming          three replicas each, an SP, an SMS centre, an ISMP, a bank,
-//!  00 sells, 44 is home      national         a UPP and a recharge platform, all of them processes
+//!  00 sells, 44 is home      national         a UPP and a recharge platform
 //!  UPP asks 00, 44 is home   UPP
 //!  44 is home                top-up by card
 //! ```
@@ -32,7 +32,7 @@ use std::time::Instant;
 
 use futures::StreamExt;
 use mpss_api_types::yuan;
-use mpss_tests::country::{NATIONAL, Node};
+use mpss_tests::country::{Ledgers, NATIONAL, Node, Plan};
 use mpss_tests::fixture::{LOST_PAYMENT_TIMEOUT_MS, PAYMENT_TIMEOUT_MS, TIMEOUT, plan, with_country};
 use mpss_tests::rail_table::{Account, CellKey, Flow, Outcome, cells_of};
 use mpss_tests::trade::Trade;
@@ -88,7 +88,7 @@ const SAMPLE: [CellKey; 26] = [
 /// other.
 async fn virtual_accounts_move_to_the_upp(trade: Trade<'_>) {
     for node in ["44", "51"].iter().flat_map(|province| trade.country.nodes_of(province)) {
-        trade.country.with_setting(&node, "upp", "virtual_accounts = \"upp\"");
+        node.add_setting("upp.virtual_accounts = \"upp\"");
         node.process.terminate();
         node.process.ended(TIMEOUT).await;
         node.process.start();
@@ -189,7 +189,8 @@ async fn outboxes_are_empty(trade: Trade<'_>) {
     let http = reqwest::Client::builder().no_proxy().build().expect("an HTTP client without TLS");
     for node in trade.country.nodes() {
         patience::until(&format!("nothing waits at {}", node.name()), TIMEOUT, async || {
-            let answer = http.get(format!("{}/metrics", node.url())).send().await.map_err(|error| error.to_string())?;
+            let answer =
+                http.get(format!("http://{}/metrics", node.metrics)).send().await.map_err(|error| error.to_string())?;
             let text = answer.text().await.map_err(|error| error.to_string())?;
             let rows: Vec<_> = text.lines().filter(|line| line.starts_with("mpss_outbox_rows{")).collect();
             let waiting: Vec<_> = rows.iter().filter(|line| !line.ends_with(" 0")).collect();
@@ -201,9 +202,10 @@ async fn outboxes_are_empty(trade: Trade<'_>) {
 
 /// What the books of the provinces say about the peers, against what the peers have taken.
 async fn rails_differ(trade: Trade<'_>, played: &[(&Cell, Ended)]) -> Result<(), String> {
-    let mut wrong = Vec::new();
-    for province in PROVINCES {
-        let (balance, _) = books::replicas_agree(trade, province).await;
+    let ledgers = Ledgers::read(trade.country).await;
+    let mut wrong = ledgers.violations();
+    for (province, books) in &ledgers.books {
+        let province = &*province.to_string();
         let mut expected: BTreeMap<String, i64> = BTreeMap::new();
         for (cell, ended) in played.iter().filter(|(cell, _)| cell.flow != Flow::Recharge) {
             let (cost, is_home) = (ended.cost(), cell.flow.home() == province);
@@ -220,11 +222,11 @@ async fn rails_differ(trade: Trade<'_>, played: &[(&Cell, Ended)]) -> Result<(),
         // By the accounts that were topped up, since two of two provinces may have tried one card.
         let recharged = trade.record.recharged_in(province);
         *expected.entry("rail_clearing:recharge".into()).or_default() -= recharged;
-        let names = balance["accounts"].as_array().into_iter().flatten().filter_map(|line| line["name"].as_str());
+        let names = books.lines.keys().map(String::as_str);
         let about_peers = |name: &&str| name.starts_with("rail_") || matches!(*name, "suspense" | "due_to:upp");
         let outside = names.filter(about_peers).map(str::to_owned);
         for name in outside.chain(expected.keys().cloned()).collect::<std::collections::BTreeSet<_>>() {
-            let is = books::credit_of(&balance, |other| other == name);
+            let is = -books.balance(|other| other == name);
             let must = expected.get(&name).copied().unwrap_or(0);
             if is != i128::from(must) {
                 wrong.push(format!("{province}: {name} is {is} fen and the peers say {}", yuan(must)));
@@ -250,7 +252,7 @@ fn print(played: &[(&Cell, Ended)]) {
 
 /// Runs the given cells in one country, then reconciles the books with the external systems.
 fn run_cells(keys: &[CellKey]) {
-    with_country(plan(&["44", "51"], 3).replicas(NATIONAL, 3).rails(), async |trade| {
+    with_country(Plan { has_rails: true, ..plan(&["44", "51"], 3).replicas(NATIONAL, 3) }, async |trade| {
         let begun = Instant::now();
         let shop = Shop::open(trade).await;
         let cells = Cell::open_all(trade, keys, async || virtual_accounts_move_to_the_upp(trade).await).await;

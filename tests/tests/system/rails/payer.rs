@@ -1,8 +1,9 @@
 //! Subscribers with one account each, and what is in it as the system that holds the money says.
 
 use mpss_api_types::{OpenAccountRequest, Request, endpoints, yuan};
+use mpss_tests::country::Secret;
 use mpss_tests::fixture::TIMEOUT;
-use mpss_tests::outside::{Contents, DOOR_KEY, Purse};
+use mpss_tests::outside::{Contents, Purse};
 use mpss_tests::patience;
 use mpss_tests::rail_table::Account;
 use mpss_tests::trade::{PASSWORD, Trade};
@@ -129,7 +130,7 @@ async fn bind(trade: Trade<'_>, home: &str, msisdn: &str, mode: &str) -> (String
         "msisdn": msisdn, "bank": "01020000", "card_token": token, "card_last_four": &token[15..], "mode": mode,
         "holder_checked": true,
     });
-    let ask = Request::post(PATH, body).with_key(format!("bind-{msisdn}")).signed(&DOOR_KEY);
+    let ask = Request::post(PATH, body).with_key(format!("bind-{msisdn}")).signed(&trade.country.secret(Secret::Bank));
     trade.must(home, &ask).await;
     let code = patience::until(&format!("{msisdn} is sent a code"), TIMEOUT, async || {
         let texts = trade.country.texts_of(msisdn).await.to_string();

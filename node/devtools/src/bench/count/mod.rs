@@ -77,7 +77,7 @@ pub(super) async fn run(arguments: &BenchArguments, folder: &Path, printer: &mut
     printer.heading(format!("{} purchases under callgrind", figure(COUNTED)));
     let province = Province::start_alone(&folder.join("counted"), &callgrind.command(), &PATIENT).await?;
     let mut market = Market::open(arguments, &province, printer).await?;
-    let node = province.nodes[0].process.id();
+    let node = province.nodes[0].process.pid().expect("the node runs");
     callgrind::begin(node)?;
     market.buy(COUNTED).await?;
     let profile = callgrind.end(node)?;
@@ -86,7 +86,7 @@ pub(super) async fn run(arguments: &BenchArguments, folder: &Path, printer: &mut
     printer.heading(format!("{} purchases on disk", figure(STORED)));
     let province = Province::start_alone(&folder.join("stored"), &[], &[]).await?;
     let mut market = Market::open(arguments, &province, printer).await?;
-    let data = folder.join("stored").join(province.nodes[0].place.name());
+    let data = folder.join("stored").join(province.nodes[0].name());
     let measure = || bytes_below(&data).map_err(|error| Failure::check(format!("{}: {error}", data.display())));
     let before = measure()?;
     market.buy(STORED).await?;

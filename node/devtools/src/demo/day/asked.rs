@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 
 use super::{Shelf, province};
 use crate::command_line::Failure;
+use crate::command_line::pepper;
 use crate::demo::cast::Person;
 use crate::demo::nation::LOOK_PAUSE;
-use crate::demo::place::pepper;
 use crate::demo::stage::{Bought, Product, Stage};
 
 /// The SP's name at the simulator.
@@ -41,7 +41,7 @@ async fn give_key(stage: &mut Stage<'_>, product: &Product) -> Result<bool, Fail
     let Some(set) = stage.must(NAME, "is given a key", set) else { return Ok(false) };
     let key = json!({ "key_id": set.text("signature_key_id"), "algorithm": "hmac-sha256", "secret": secret });
     let path = format!("/simulator/sps/{}/key", stage.of_day(SP));
-    let known = stage.caller.put(&[stage.nation.map().sp_url()], &path, &key).await?;
+    let known = stage.caller.put(&[stage.nation.sp_url()], &path, &key).await?;
     Ok(stage.must(NAME, "knows its key", known).is_some())
 }
 
@@ -51,7 +51,7 @@ async fn asks(stage: &mut Stage<'_>, method: &str, path: &str, body: Value) -> R
     let request_id = stage.caller.key();
     let errand = json!({ "node": node, "method": method, "path": path, "request_id": request_id, "body": body });
     let door = format!("/simulator/sps/{}/requests", stage.of_day(SP));
-    let answer = stage.caller.post(&[stage.nation.map().sp_url()], &door, &errand).await?;
+    let answer = stage.caller.post(&[stage.nation.sp_url()], &door, &errand).await?;
     Ok((answer.body["status"].as_u64().unwrap_or_default(), answer.body["body"].clone()))
 }
 
@@ -72,7 +72,7 @@ async fn charge(stage: &mut Stage<'_>, product: &Product, rider: &Person, word: 
     };
     let path = format!("/simulator/sms/{}/words", rider.msisdn);
     let words = json!({ "text": format!("{word}{code}") });
-    stage.caller.post(&[stage.nation.map().sms_url()], &path, &words).await?;
+    stage.caller.post(&[stage.nation.sms_url()], &path, &words).await?;
     let (becomes, moved) = if word == 'Y' { ("delivered", -product.price) } else { ("declined", 0) };
     let settled = settled(stage, &order, becomes).await?;
     if settled.text("status") != becomes {
@@ -94,7 +94,7 @@ async fn charge(stage: &mut Stage<'_>, product: &Product, rider: &Person, word: 
 /// The code of the newest text that asks, when there is one that is not `before`.
 async fn code(stage: &Stage<'_>, rider: &Person, before: Option<&str>) -> Result<Option<String>, Failure> {
     let path = format!("/simulator/sms/{}", rider.msisdn);
-    let inbox = stage.caller.get(&[stage.nation.map().sms_url()], &path).await?;
+    let inbox = stage.caller.get(&[stage.nation.sms_url()], &path).await?;
     let texts = inbox.body["texts"].as_array().into_iter().flatten().rev();
     let newest = texts.filter_map(|text| code_in(text["text"].as_str()?)).next();
     Ok(newest.filter(|code| Some(*code) != before).map(str::to_owned))

@@ -31,7 +31,7 @@ pub(super) async fn leader_killed(stage: &mut Stage<'_>, shelf: &Shelf) -> Resul
     stage.scene("主节点崩溃", "Failover: the leader of Guangdong is killed in the middle of purchases");
     let guangdong = province(44);
     let crowd = stage.cast.crowd.clone();
-    let leader = stage.nation.leader(&stage.caller, guangdong).await?;
+    let leader = stage.nation.leader(guangdong).await?;
     let acknowledged = Arc::new(AtomicUsize::new(0));
     let (reached, mut reach) = watch::channel(false);
     let stream: Vec<_> = crowd
@@ -50,7 +50,7 @@ pub(super) async fn leader_killed(stage: &mut Stage<'_>, shelf: &Shelf) -> Resul
         .collect();
     // An error means every buyer has given up; their answers say why.
     let _ = reach.wait_for(|reached| *reached).await;
-    stage.nation.kill(&leader);
+    leader.kill();
     let killed = Instant::now();
     let so_far = acknowledged.load(Ordering::Relaxed);
     stage.good(
@@ -59,7 +59,7 @@ pub(super) async fn leader_killed(stage: &mut Stage<'_>, shelf: &Shelf) -> Resul
         None,
         Duration::ZERO,
     );
-    let successor = stage.nation.leader(&stage.caller, guangdong).await?;
+    let successor = stage.nation.leader(guangdong).await?;
     let elected = killed.elapsed();
     stage.good("广东", &format!("{} leads now", successor.name()), None, elected);
 
@@ -73,7 +73,7 @@ pub(super) async fn leader_killed(stage: &mut Stage<'_>, shelf: &Shelf) -> Resul
     }
     told_of_the_stream(stage, &answers);
     let restarted = Instant::now();
-    stage.nation.restart(&stage.caller, &leader).await?;
+    stage.nation.restart(&leader).await?;
     caught_up(stage, &leader.url(), &successor.url()).await?;
     stage.good("广东", &format!("{} started again and caught up", leader.name()), None, restarted.elapsed());
     all_there_none_twice(stage, shelf, &answers).await
@@ -163,7 +163,7 @@ async fn all_there_none_twice(
         }
     }
     let orders: Vec<_> = ids.into_iter().map(|id| Bought { id, place }).collect();
-    let (simulator, sp) = (stage.nation.map().sp_url(), stage.of_day("lotto"));
+    let (simulator, sp) = (stage.nation.sp_url(), stage.of_day("lotto"));
     let mut missing = Vec::new();
     let (watching, simulator, sp) = (&*stage, &simulator, &sp);
     for some in orders.chunks(LOOKS_AT_ONCE) {

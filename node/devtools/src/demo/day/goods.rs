@@ -63,7 +63,7 @@ pub(super) async fn set_up(stage: &mut Stage<'_>) -> Result<Option<Shelf>, Failu
         let Some(product) = put_on_sale(stage, offer).await? else { return Ok(None) };
         on_sale.push(product);
     }
-    let simulator = stage.nation.map().sp_url();
+    let simulator = stage.nation.sp_url();
     for (sp, mode) in [("cinema", "refuses"), ("late-kitchen", "silent")] {
         let path = format!("/simulator/sps/{}", stage.of_day(sp));
         let answer = stage.caller.put(std::slice::from_ref(&simulator), &path, &json!({ "mode": mode })).await?;
@@ -78,13 +78,13 @@ pub(super) async fn set_up(stage: &mut Stage<'_>) -> Result<Option<Shelf>, Failu
 
 async fn put_on_sale(stage: &mut Stage<'_>, offer: &Offer) -> Result<Option<Product>, Failure> {
     let doors = stage.doors(offer.place);
-    let notice_url = format!("{}/sps/{}/notices", stage.nation.map().sp_url(), stage.of_day(offer.sp));
+    let notice_url = format!("{}/sps/{}/notices", stage.nation.sp_url(), stage.of_day(offer.sp));
     let mut took = Duration::ZERO;
     let admitted = stage.caller.send(&doors, &endpoints::admit_sp(offer.sp_name, &notice_url)).await?;
     took += admitted.elapsed;
     let Some(admitted) = stage.must(offer.sp_name, "is admitted", admitted) else { return Ok(None) };
     let account = payout_account::enter(&stage.caller, &doors, admitted.text("sp_id")).await?;
-    if account.is_some_and(|answer| stage.must(offer.sp_name, "names its bank account", answer).is_none()) {
+    if stage.must(offer.sp_name, "names its bank account", account).is_none() {
         return Ok(None);
     }
     let mut body =

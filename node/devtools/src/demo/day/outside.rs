@@ -10,9 +10,8 @@ use crate::command_line::Failure;
 use crate::demo::cast::{PASSWORD, Person};
 use crate::demo::nation::LOOK_PAUSE;
 use crate::demo::stage::{Purchase, Stage};
+use crate::launcher::Secret;
 
-/// Timeout for all replicas of a province to know the newest rules.
-const RULES_MAX: Duration = Duration::from_secs(20);
 /// Timeout for a text.
 const TEXT_MAX: Duration = Duration::from_secs(20);
 /// Timeout for the bank to capture its holds.
@@ -25,14 +24,7 @@ pub(super) async fn phone_bill(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(
     let (who, doors) = (Stage::who(&local), stage.doors(local.home));
     let request =
         endpoints::open_account(&OpenAccountRequest::new(&local.msisdn.to_string(), "communication", PASSWORD));
-    let begun = Instant::now();
-    let opened = loop {
-        let answer = stage.caller.send(&doors, &request).await?;
-        if answer.code() != "not_yet" || begun.elapsed() > RULES_MAX {
-            break answer;
-        }
-        tokio::time::sleep(LOOK_PAUSE).await;
-    };
+    let opened = stage.caller.send(&doors, &request).await?;
     let Some(opened) = stage.must(&who, "opens a communication account", opened) else { return Ok(()) };
     stage.moved(local.msisdn, 0, 1);
     stage.good(&who, "opens a communication account; the ISMP says the line is in service", None, opened.elapsed);
@@ -68,17 +60,8 @@ async fn bind(stage: &mut Stage<'_>, person: &Person, mode: &str, told: &str) ->
         "msisdn": person.msisdn.to_string(), "bank": "01020000", "card_token": token,
         "card_last_four": &token[15..], "mode": mode, "holder_checked": true,
     });
-    let digits = stage.nation.map().bank_key().as_bytes().to_vec();
-    let digit = |byte: u8| (byte as char).to_digit(16).unwrap_or_default() as u8;
-    let key: Vec<u8> = digits.chunks(2).map(|pair| digit(pair[0]) * 16 + digit(pair[1])).collect();
-    let begun = Instant::now();
-    let asked = loop {
-        let answer = stage.caller.send(&doors, &Request::post(PATH, &body).signed(&key)).await?;
-        if answer.code() != "not_yet" || begun.elapsed() > RULES_MAX {
-            break answer;
-        }
-        tokio::time::sleep(LOOK_PAUSE).await;
-    };
+    let request = Request::post(PATH, &body).signed(&stage.nation.secret(Secret::Bank));
+    let asked = stage.caller.send(&doors, &request).await?;
     if stage.must(&who, "has a card bound by the bank", asked).is_none() {
         return Ok(false);
     }
@@ -100,7 +83,7 @@ async fn code_of(stage: &mut Stage<'_>, person: &Person) -> Result<Option<String
     let path = format!("/simulator/sms/{}", person.msisdn);
     let begun = Instant::now();
     loop {
-        let texts = stage.caller.get(&[stage.nation.map().sms_url()], &path).await?;
+        let texts = stage.caller.get(&[stage.nation.sms_url()], &path).await?;
         let code = texts
             .body
             .to_string()

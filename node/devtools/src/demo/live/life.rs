@@ -1,14 +1,15 @@
 //! People of the scripted day go on buying, one purchase after the other.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_api_types::{Client, PlaceOrderRequest, endpoints, yuan};
 use mpss_domain::ProvinceId;
 
 use super::super::cast::{Cast, PASSWORD, Person};
-use super::super::place::Map;
 use super::Shared;
 use super::shop::Ware;
+use crate::launcher::Cluster;
 
 /// Pause between two purchases.
 const PACE: Duration = Duration::from_millis(1_800);
@@ -30,25 +31,25 @@ pub(super) struct Deal {
 }
 
 /// Buys without end. A purchase that nobody answers is told like any other that was refused.
-pub(super) async fn go_on(map: Map, cast: Cast, wares: Vec<Ware>, caller: Client, view: Shared) {
+pub(super) async fn go_on(cluster: Arc<Cluster>, cast: Cast, wares: Vec<Ware>, caller: Client, view: Shared) {
     let (visitors, locals) = (vec![cast.traveller, cast.payee], cast.crowd);
     for turn in 0_usize.. {
         let Some(ware) = wares.get(turn % wares.len().max(1)) else { return };
         let buyers = if ware.for_visitors { &visitors } else { &locals };
         // Each buyer comes to each ware in the course of time.
         let buyer = &buyers[turn / wares.len() % buyers.len()];
-        let deal = buys(&map, &caller, buyer, ware).await;
+        let deal = buys(&cluster, &caller, buyer, ware).await;
         view.lock().add(deal);
         tokio::time::sleep(PACE).await;
     }
 }
 
-async fn buys(map: &Map, caller: &Client, buyer: &Person, ware: &Ware) -> Deal {
+async fn buys(cluster: &Cluster, caller: &Client, buyer: &Person, ware: &Ware) -> Deal {
     let purchase = endpoints::place_order(&PlaceOrderRequest::new(&buyer.msisdn.to_string(), &ware.id, PASSWORD));
-    let doors = map.urls(ware.place);
+    let doors = cluster.urls(ware.place);
     let mut answer = caller.send(&doors, &purchase).await;
     if answer.as_ref().is_ok_and(|answer| answer.code() == "insufficient_funds") {
-        top_up(map, caller, buyer).await;
+        top_up(cluster, caller, buyer).await;
         answer = caller.send(&doors, &purchase).await;
     }
     let (refused, took) = match answer {
@@ -60,8 +61,8 @@ async fn buys(map: &Map, caller: &Client, buyer: &Person, ware: &Ware) -> Deal {
 }
 
 /// Cash at an agent. When it does not come about the purchase says so.
-async fn top_up(map: &Map, caller: &Client, buyer: &Person) {
-    let doors = map.urls(buyer.home);
+async fn top_up(cluster: &Cluster, caller: &Client, buyer: &Person) {
+    let doors = cluster.urls(buyer.home);
     let Ok(subscriber) = caller.call(&doors, &endpoints::subscriber(&buyer.msisdn.to_string())).await else { return };
     if let Some(wallet) = subscriber.accounts.iter().find(|account| account.kind == "virtual") {
         let _ = caller.send(&doors, &endpoints::top_up_in_cash(&wallet.account_id, &yuan(TOP_UP))).await;

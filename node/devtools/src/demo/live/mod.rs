@@ -14,16 +14,15 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use mpss_api::development;
-use mpss_api_types::Client;
 use mpss_domain::ProvinceId;
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch as signal};
 
 use super::cast::Cast;
 use super::nation::Nation;
-use super::place::Place;
 use crate::command_line::stop_signal::StopSignal;
 use crate::command_line::{Failure, Printer};
+use crate::launcher::Node;
 
 mod life;
 mod page;
@@ -86,17 +85,17 @@ pub(super) async fn stay(
     let listener = TcpListener::bind((std::net::Ipv4Addr::LOCALHOST, 0));
     let listener = listener.map_err(|error| Failure::start(format!("the demo's page: {error}")))?;
     let address = listener.local_addr().map_err(|error| Failure::start(format!("the demo's page: {error}")))?;
-    let site = page::Site::new(nation.map().clone(), cast, view.clone(), kills)?;
+    let site = page::Site::new(nation.cluster.clone(), cast, view.clone(), kills)?;
     let work = [
         tokio::spawn(async move { drop(mpss_simulators::serve(listener, site.router(), ending).await) }),
-        tokio::spawn(life::go_on(nation.map().clone(), cast.clone(), goods, caller.clone(), view.clone())),
-        tokio::spawn(watch::look_on(nation.map().clone(), caller.clone(), view.clone())),
+        tokio::spawn(life::go_on(nation.cluster.clone(), cast.clone(), goods, caller, view.clone())),
+        tokio::spawn(watch::look_on(nation.cluster.clone(), view.clone())),
     ];
     printer.heading(format!("Open http://{address}/"));
     printer.line("  Be a subscriber, a merchant, the reviewer or the operator; watch the country; kill a leader.");
-    printer.line(format!("  Data and logs are in {}. Ctrl-C ends it.", nation.folder().display()));
+    printer.line(format!("  Data and logs are in {}. Ctrl-C ends it.", nation.dir().display()));
 
-    let result = keep(&nation, &caller, &view, &mut asked, stop).await;
+    let result = keep(&nation, &view, &mut asked, stop).await;
     printer.line("\nstopping");
     let _ = ended.send(true);
     work.iter().for_each(tokio::task::JoinHandle::abort);
@@ -107,12 +106,11 @@ pub(super) async fn stay(
 /// Waits for the end, and kills the leader of Guangdong whenever the page asks for it.
 async fn keep(
     nation: &Nation,
-    caller: &Client,
     view: &Shared,
     asked: &mut mpsc::Receiver<()>,
     stop: &mut StopSignal,
 ) -> Result<(), Failure> {
-    let mut away: Option<(Place, Instant)> = None;
+    let mut away: Option<(Arc<Node>, Instant)> = None;
     loop {
         let back_at = away.as_ref().map_or_else(Instant::now, |(_, since)| *since + AWAY);
         tokio::select! {
@@ -120,19 +118,19 @@ async fn keep(
             why = nation.wait_fatal() => return Err(Failure::stopped(why)),
             _ = stop.wait() => return Ok(()),
             Some(()) = asked.recv(), if away.is_none() => {
-                let leader = nation.leader(caller, super::guangdong()).await?;
-                nation.kill(&leader);
+                let leader = nation.leader(super::guangdong()).await?;
+                leader.kill();
                 let killed = Instant::now();
-                view.lock().news = Some(News { killed: leader.name(), successor: None, back: false });
-                let successor = nation.leader(caller, super::guangdong()).await?;
+                view.lock().news = Some(News { killed: leader.name().to_owned(), successor: None, back: false });
+                let successor = nation.leader(super::guangdong()).await?;
                 if let Some(news) = &mut view.lock().news {
-                    news.successor = Some((successor.name(), killed.elapsed()));
+                    news.successor = Some((successor.name().to_owned(), killed.elapsed()));
                 }
                 away = Some((leader, killed));
             }
             () = tokio::time::sleep_until(back_at.into()), if away.is_some() => {
-                if let Some((place, _)) = away.take() {
-                    nation.restart(caller, &place).await?;
+                if let Some((node, _)) = away.take() {
+                    nation.restart(&node).await?;
                     if let Some(news) = &mut view.lock().news {
                         news.back = true;
                     }

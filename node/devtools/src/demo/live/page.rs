@@ -17,15 +17,15 @@ use mpss_http::percent::encoded;
 use tokio::sync::mpsc;
 
 use super::super::cast::{Cast, PASSWORD};
-use super::super::nation::provinces;
-use super::super::place::{Map, SP_PROVINCE};
+use super::super::nation::{SP_PROVINCE, portals, provinces};
 use super::{News, Shared, life, watch};
 use crate::command_line::{Failure, told};
+use crate::launcher::Cluster;
 
 /// The page's server.
 #[derive(Clone)]
 pub(super) struct Site {
-    map: Map,
+    cluster: Arc<Cluster>,
     /// Names and numbers of the subscribers one can be, one after the other.
     subscribers: Arc<[(&'static str, String)]>,
     /// Place in `subscribers` of the first who can still sign in.
@@ -87,7 +87,12 @@ impl Start {
 }
 
 impl Site {
-    pub(super) fn new(map: Map, cast: &Cast, view: Shared, kills: mpsc::Sender<()>) -> Result<Self, Failure> {
+    pub(super) fn new(
+        cluster: Arc<Cluster>,
+        cast: &Cast,
+        view: Shared,
+        kills: mpsc::Sender<()>,
+    ) -> Result<Self, Failure> {
         let http = reqwest::Client::builder()
             .tls_certs_only([])
             .no_proxy()
@@ -97,7 +102,7 @@ impl Site {
             .map_err(|error| Failure::start(format!("no HTTP client: {error}")))?;
         let people = std::iter::once(&cast.local).chain(&cast.crowd);
         let subscribers = people.map(|person| (person.name, person.msisdn.to_string())).collect();
-        Ok(Self { map, subscribers, subscriber: Arc::default(), view, kills, http })
+        Ok(Self { cluster, subscribers, subscriber: Arc::default(), view, kills, http })
     }
 
     pub(super) fn router(self) -> Router {
@@ -134,7 +139,7 @@ impl Site {
             subscriber: able[0].clone(),
             shut_out: shut_out.iter().map(|(name, _)| *name).collect(),
             password: PASSWORD,
-            handset: format!("{}/simulator/sms/{}/handset", self.map.sms_url(), able[0].1),
+            handset: format!("{}/simulator/sms/{}/handset", self.cluster.sms_url(), able[0].1),
             groups: view.groups.iter().map(|(province, group)| (name(*province), group.clone())).collect(),
             deals: view.deals.iter().map(row).collect(),
             places: homes.iter().map(|home| name(*home)).collect(),
@@ -148,7 +153,7 @@ impl Site {
     async fn signs_in_subscriber(&self) -> Result<Response, String> {
         let mut why = String::new();
         for (place, (_, msisdn)) in self.subscribers.iter().enumerate().skip(self.subscriber.load(Relaxed)) {
-            match self.signs_in(Map::portals, "/sign-in", &[("msisdn", msisdn), ("payment_password", PASSWORD)]).await {
+            match self.signs_in(portals, "/sign-in", &[("msisdn", msisdn), ("payment_password", PASSWORD)]).await {
                 Ok(response) => {
                     self.subscriber.store(place, Relaxed);
                     return Ok(response);
@@ -163,13 +168,13 @@ impl Site {
     /// Signs somebody in at a portal of Guangdong, as a browser does: the form's page, then the form.
     async fn signs_in(
         &self,
-        urls: fn(&Map, ProvinceId) -> Vec<String>,
+        urls: fn(&Cluster, ProvinceId) -> Vec<String>,
         path: &str,
         fields: &[(&str, &str)],
     ) -> Result<Response, Unable> {
         let place = ProvinceId::new(SP_PROVINCE).expect("a province of the demo");
         let mut why = Unable::from("there is no portal".to_owned());
-        for portal in urls(&self.map, place) {
+        for portal in urls(&self.cluster, place) {
             match self.signs_in_at(&portal, path, fields).await {
                 Ok(response) => return Ok(response),
                 Err(unable) => why = unable,
@@ -223,7 +228,9 @@ async fn be(State(site): State<Site>, Path(who): Path<String>) -> Response {
             let Some((_, name)) = users.into_iter().find(|(known, _)| *known == role) else {
                 return StatusCode::NOT_FOUND.into_response();
             };
-            let signed_in = site.signs_in(Map::urls, "/operator/sign-in", &[("built_in", name)]).await;
+            let signed_in = site
+                .signs_in(|cluster, province| cluster.urls(province), "/operator/sign-in", &[("built_in", name)])
+                .await;
             signed_in.map_err(|unable| unable.why)
         }
     };

@@ -3,8 +3,7 @@
 use mpss_api_types::{Client, ProductRequest, yuan};
 use mpss_domain::ProvinceId;
 
-use super::super::nation::Nation;
-use super::super::place::SP_PROVINCE;
+use super::super::nation::{Nation, SP_PROVINCE};
 use crate::command_line::Failure;
 use crate::products::put_on_sale;
 
@@ -24,8 +23,8 @@ pub(super) struct Ware {
 /// Puts the merchant's goods on sale.
 pub(super) async fn open(nation: &Nation, caller: &Client) -> Result<Vec<Ware>, Failure> {
     let place = ProvinceId::new(SP_PROVINCE).expect("a province of the demo");
-    let Some(sp) = nation.map().portal_sp() else { return Ok(Vec::new()) };
-    let doors = nation.map().urls(place);
+    let Some(sp) = nation.portal_sp() else { return Ok(Vec::new()) };
+    let doors = nation.urls(place);
     let mut wares = Vec::new();
     for (title, application, scope, price) in [
         ("珠江夜游", "ticketing", "local", 980_i128),

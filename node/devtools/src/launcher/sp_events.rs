@@ -1,6 +1,8 @@
 //! The event feed of the simulated SPs of a nation in one process. A real SP reads `GET /v1/sp/events` with its key; these
 //! have none unless a tester gives them one, so they read the same numbered events from inside a node.
 
+use std::sync::Arc;
+
 use mpss_core::context::Context;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::fulfilment::lottery::awards::AwardStatus;
@@ -8,19 +10,22 @@ use mpss_domain::orders::OrderEvent;
 use mpss_domain::sps::events::SpEvent;
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{JournalRecord, SpId};
+use mpss_node::command_line::told;
 use mpss_runtime::BoxFuture;
 use mpss_simulators::sp::{EventFeed, EventPage, MoneyEvent, MoneyEventKind};
 
-use super::fleet::Fleet;
-use crate::command_line::told;
+use super::node::Node;
 
 /// Events read at once.
 const PAGE_EVENTS_MAX: usize = 1_000;
 
-impl EventFeed for Fleet {
+/// The event feed of nodes that run on threads.
+pub(super) struct SpEvents(pub(super) Vec<Arc<Node>>);
+
+impl EventFeed for SpEvents {
     fn read(&self, sp: SpId, after: u64) -> BoxFuture<'_, Result<EventPage, String>> {
         Box::pin(async move {
-            let nodes = sp.province().and_then(|province| self.quorum(province));
+            let nodes = sp.province().and_then(|province| Node::quorum(&self.0, province));
             let node = nodes.and_then(|mut nodes| nodes.pop()).ok_or("the SP's province does not run")?;
             let last = node.replica.read_linearizable(|state| state.last_sp_event(sp)).await;
             let last = last.map_err(|error| told(&error))?;

@@ -8,21 +8,20 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use mpss_domain::{LogTime, ProvinceId};
+use mpss_node::command_line::Failure;
+use mpss_node::command_line::secret_files::write_private;
 use mpss_runtime::real::TokioClock;
 use mpss_runtime::{Clock, MovableClock};
 use serde::{Deserialize, Serialize};
 
-use super::place::{Place, write_private};
-use crate::command_line::Failure;
-
 const FILE: &str = "clocks.json";
 
 /// The clocks of one nation.
-pub(super) struct Clocks {
+pub(crate) struct Clocks {
     file: PathBuf,
     /// Of the simulated parties; no province is behind it.
-    pub(super) outside: Arc<MovableClock>,
-    pub(super) provinces: BTreeMap<ProvinceId, Arc<MovableClock>>,
+    pub(crate) outside: Arc<MovableClock>,
+    pub(crate) provinces: BTreeMap<ProvinceId, Arc<MovableClock>>,
 }
 
 /// Offsets from the machine's clock, in ms.
@@ -34,7 +33,7 @@ struct Kept {
 
 impl Clocks {
     /// Clocks that show `starts_at`, or the machine's time; those kept in `folder`, when they are further.
-    pub(super) fn open(folder: &Path, places: &[Place], starts_at: Option<LogTime>) -> Result<Self, Failure> {
+    pub(crate) fn open(folder: &Path, provinces: &[ProvinceId], starts_at: Option<LogTime>) -> Result<Self, Failure> {
         let file = folder.join(FILE);
         let refuse = |why: String| Failure::start(format!("{}: {why}", file.display()));
         let kept: Option<Kept> = match std::fs::read(&file) {
@@ -45,9 +44,9 @@ impl Clocks {
         let machine: Arc<dyn Clock> = Arc::new(TokioClock::new());
         let asked_ms = starts_at.map(|at| ahead_ms(at, &*machine));
         let outside_ms = asked_ms.max(kept.as_ref().map(|kept| kept.outside_ms)).unwrap_or(0);
-        let provinces = places.iter().map(|place| {
-            let own_ms = kept.as_ref().and_then(|kept| kept.provinces_ms.get(&place.province).copied());
-            (place.province(), MovableClock::new(machine.clone(), own_ms.unwrap_or(outside_ms).max(outside_ms)))
+        let provinces = provinces.iter().map(|province| {
+            let own_ms = kept.as_ref().and_then(|kept| kept.provinces_ms.get(&province.code()).copied());
+            (*province, MovableClock::new(machine.clone(), own_ms.unwrap_or(outside_ms).max(outside_ms)))
         });
         let clocks = Self { provinces: provinces.collect(), outside: MovableClock::new(machine, outside_ms), file };
         clocks.keep()?;
@@ -55,12 +54,12 @@ impl Clocks {
     }
 
     /// The clock of a province; that of the parties outside, where the nation has no such province.
-    pub(super) fn of(&self, province: ProvinceId) -> Arc<MovableClock> {
+    pub(crate) fn of(&self, province: ProvinceId) -> Arc<MovableClock> {
         self.provinces.get(&province).unwrap_or(&self.outside).clone()
     }
 
     /// Sets the clock of one province forward to `at`, or all of them. One that is further stays.
-    pub(super) fn advance(&self, only: Option<ProvinceId>, at: LogTime) -> Result<(), Failure> {
+    pub(crate) fn advance(&self, only: Option<ProvinceId>, at: LogTime) -> Result<(), Failure> {
         let ahead_ms = ahead_ms(at, &*self.outside);
         match only {
             Some(province) => self.of(province).advance(ahead_ms),

@@ -8,14 +8,12 @@ use std::time::{Duration, Instant};
 
 use mpss_config::Settings;
 use mpss_core::seams::real_seams_over;
+use mpss_node::command_line::{Failure, told};
 use mpss_node::node::{Listeners, Node, NodeError};
 use mpss_node::telemetry::NodeMetrics;
 use mpss_runtime::real::{TcpTransport, TokioSpawner};
 use mpss_runtime::{MovableClock, Seams};
 use tokio::sync::{oneshot, watch};
-
-use super::place::Place;
-use crate::command_line::{Failure, told};
 
 /// Threads of one node. Two, so that a task that holds one for long does not stop heartbeats.
 const THREADS: usize = 2;
@@ -23,7 +21,7 @@ const THREADS: usize = 2;
 const RELEASE_MAX: Duration = Duration::from_secs(10);
 
 /// A node that runs on its own threads.
-pub(crate) struct NodeThreads {
+pub(super) struct NodeThreads {
     #[expect(dead_code, reason = "the threads end with the node")]
     runtime: Threads,
     spawner: Arc<TokioSpawner>,
@@ -32,7 +30,20 @@ pub(crate) struct NodeThreads {
 }
 
 /// A runtime that may be dropped anywhere, also by whoever gives up waiting for the start of its node.
-struct Threads(Option<tokio::runtime::Runtime>);
+pub(super) struct Threads(Option<tokio::runtime::Runtime>);
+
+impl Threads {
+    /// Starts a runtime whose threads each call `on_start` first.
+    pub(super) fn start(name: &str, on_start: impl Fn() + Send + Sync + 'static) -> Result<Self, Failure> {
+        let mut builder = tokio::runtime::Builder::new_multi_thread();
+        let runtime = builder.worker_threads(THREADS).thread_name(name).on_thread_start(on_start).enable_all().build();
+        Ok(Self(Some(runtime.map_err(|error| Failure::start(format!("{name}: no threads: {error}")))?)))
+    }
+
+    pub(super) fn handle(&self) -> tokio::runtime::Handle {
+        self.0.as_ref().expect("the runtime is taken only on drop").handle().clone()
+    }
+}
 
 impl Drop for Threads {
     fn drop(&mut self) {
@@ -43,33 +54,24 @@ impl Drop for Threads {
 }
 
 /// What a node tells of its end: `None` while it runs, then why it must not go on.
-pub(crate) type Fatal = watch::Sender<Option<String>>;
+pub(super) type Fatal = watch::Sender<Option<String>>;
 
 impl NodeThreads {
-    /// Starts the node of `place` with its settings file. Reports to `fatal` when it must not go on.
-    pub(crate) async fn start(
-        folder: &Path,
-        place: &Place,
+    /// Starts the node `name` with its configuration file. Reports to `fatal` when it must not go on.
+    pub(super) async fn start(
+        config: &Path,
+        name: &str,
         clock: Arc<MovableClock>,
         fatal: Fatal,
     ) -> Result<Self, Failure> {
-        let settings = Settings::load(Some(&place.settings_file(folder)), [])
-            .map_err(|error| Failure::usage(error.to_string()))?;
+        let settings = Settings::load(Some(config), []).map_err(|error| Failure::usage(error.to_string()))?;
         let metrics = NodeMetrics::of(&settings.node.province, settings.node.number);
-        let runtime = tokio::runtime::Builder::new_multi_thread()
-            .worker_threads(THREADS)
-            .thread_name(place.name())
-            .on_thread_start(move || metrics.adopt_thread())
-            .enable_all()
-            .build()
-            .map_err(|error| Failure::start(format!("{}: no threads: {error}", place.name())))?;
+        let runtime = Threads::start(name, move || metrics.adopt_thread())?;
         let (told, started) = oneshot::channel();
-        let name = place.name();
-        let handle = runtime.handle().clone();
-        let runtime = Threads(Some(runtime));
+        let label = format!("node {name}");
         let is_killed = Arc::new(AtomicBool::new(false));
         let was_killed = is_killed.clone();
-        handle.spawn(async move {
+        runtime.handle().spawn(async move {
             // The node lives inside this task, so that a kill takes it along with everything else.
             let node = match Box::pin(start_when_free(settings, clock)).await {
                 Ok((node, spawner)) => {
@@ -84,14 +86,14 @@ impl NodeThreads {
             let why = node.wait_fatal().await;
             // Unlike a process, it dies task by task, and those that are left see the others fail.
             if !was_killed.load(Ordering::Acquire) {
-                fatal.send_replace(Some(format!("node {name} must not go on: {why}")));
+                fatal.send_replace(Some(format!("{label} must not go on: {why}")));
             }
             node.kill();
         });
         let panicked = Failure::start("its start ended in a panic");
         match started.await.unwrap_or(Err(panicked)) {
             Ok((spawner, context)) => Ok(Self { runtime, spawner, is_killed, context }),
-            Err(failure) => Err(Failure { what: format!("node {}: {}", place.name(), failure.what), ..failure }),
+            Err(failure) => Err(Failure { what: format!("node {name}: {}", failure.what), ..failure }),
         }
     }
 }

@@ -8,8 +8,10 @@ use std::time::Duration;
 
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, waitid};
 
-use super::{clock, patience, reaper};
+use super::{patience, reaper};
 
+/// Environment variable from which a build with the `mutants` feature reads the offset of business time, in ms.
+pub(crate) const CLOCK_OFFSET_VARIABLE: &str = "MPSS_TEST_CLOCK_OFFSET_MS";
 /// Lines of a log shown when something goes wrong.
 const LOG_LINES_SHOWN: usize = 40;
 
@@ -33,13 +35,17 @@ impl Process {
             name: name.into(),
             program: program.into(),
             arguments: arguments.iter().map(|argument| (*argument).to_owned()).collect(),
-            environment: vec![
-                ("RUST_BACKTRACE".into(), "1".into()),
-                (clock::OFFSET_VARIABLE.into(), clock::offset_ms().to_string()),
-            ],
+            environment: vec![("RUST_BACKTRACE".into(), "1".into())],
             log: log.into(),
             child: Mutex::new(None),
         }
+    }
+
+    /// Sets the offset of its business time from the system time, in ms. Builds without the `mutants` feature ignore it.
+    #[must_use]
+    pub fn with_clock_offset(mut self, offset_ms: i64) -> Self {
+        self.environment.extend((offset_ms != 0).then(|| (CLOCK_OFFSET_VARIABLE.into(), offset_ms.to_string())));
+        self
     }
 
     /// Name used in messages.

@@ -1,0 +1,90 @@
+//! Starts the simulators of a cluster.
+
+use std::net::TcpListener;
+use std::sync::Arc;
+
+use mpss_domain::ProvinceId;
+use mpss_gateways::bank::wire::Wire;
+use mpss_node::command_line::Failure;
+use mpss_runtime::Clock;
+use mpss_simulators::bank::{BankSimulator, PushDesk};
+use mpss_simulators::ismp::IsmpSimulator;
+use mpss_simulators::recharge::RechargeSimulator;
+use mpss_simulators::sms::SmsSimulator;
+use mpss_simulators::sp::SpSimulator;
+use mpss_simulators::upp::UppSimulator;
+use tokio::sync::watch;
+
+use super::config::{Layout, Secret, Simulator};
+use super::credentials::tls_url;
+use super::node::Node;
+use super::plan::{Mode, Plan, Runner};
+use super::sp_events::SpEvents;
+
+/// The province to which the SMSC delivers inbound SMS.
+const INBOUND_SMS_PROVINCE: u8 = 44;
+
+/// The running simulators. They stop on drop.
+pub(super) struct Simulators {
+    pub(super) sms: SmsSimulator,
+    _shutdown: watch::Sender<bool>,
+}
+
+impl Simulators {
+    /// Starts the simulators on the current runtime. The UPP reaches the nodes with `http`.
+    pub(super) fn start(
+        plan: &Plan,
+        layout: &Layout,
+        nodes: &[Arc<Node>],
+        clock: &Arc<dyn Clock>,
+        http: reqwest::ClientBuilder,
+    ) -> Result<Self, Failure> {
+        let (shutdown, stopped) = watch::channel(false);
+        let bind = |simulator: Simulator| {
+            let address = layout.simulator(simulator);
+            TcpListener::bind(address).map_err(|error| failed(format!("{simulator:?} at {address}: {error}")))
+        };
+        let serve = |simulator: Simulator, router: axum::Router| {
+            bind(simulator)
+                .map(|listener| drop(tokio::spawn(mpss_simulators::serve(listener, router, stopped.clone()))))
+        };
+        let urls = |code: u8| -> Vec<String> {
+            nodes.iter().filter(|node| node.province_id().code() == code).map(|node| node.url()).collect()
+        };
+        let key = |secret: Secret| layout.secret(secret).to_vec();
+
+        let mut sps = SpSimulator::new().following(clock.clone());
+        if plan.runner == Runner::Threads {
+            sps = sps.reading(Arc::new(SpEvents(nodes.to_vec())));
+        }
+        serve(Simulator::Sp, sps.router())?;
+        let sms =
+            SmsSimulator::new().bringing_words_to(&urls(INBOUND_SMS_PROVINCE), key(Secret::Sms)).map_err(failed)?;
+        serve(Simulator::Sms, sms.router())?;
+        if plan.has_smpp {
+            tokio::spawn(mpss_simulators::sms::serve_smpp(bind(Simulator::Smpp)?, sms.clone()));
+        }
+        if plan.has_rails {
+            serve(Simulator::Ismp, IsmpSimulator::new(0).following(clock.clone()).router())?;
+            serve(Simulator::Recharge, RechargeSimulator::new(0).following(clock.clone()).router())?;
+            let national = nodes.iter().filter(|node| node.province_id().is_national()).map(|node| match plan.mode {
+                Mode::Production => tls_url(ProvinceId::NATIONAL, node.sp.port()),
+                Mode::Development | Mode::Plaintext => node.url(),
+            });
+            let upp = UppSimulator::with_http(http, 0, &Vec::from_iter(national), key(Secret::Upp)).map_err(failed)?;
+            serve(Simulator::Upp, upp.following(clock.clone()).router())?;
+
+            let bank = BankSimulator::new(0).following(clock.clone());
+            let provinces = plan.provinces.iter().map(|(province, _)| (*province, urls(province.code())));
+            let pushes = PushDesk::new(&bank, provinces, &key(Secret::Bank)).map_err(failed)?;
+            serve(Simulator::Bank, bank.router().merge(pushes.router()))?;
+            let wire = Arc::new(Wire::of(&mpss_config::RailSettings::defaults()).map_err(failed)?);
+            tokio::spawn(mpss_simulators::bank::serve(bind(Simulator::BankHost)?, bank, wire, stopped.clone()));
+        }
+        Ok(Self { sms, _shutdown: shutdown })
+    }
+}
+
+fn failed(error: impl std::fmt::Display) -> Failure {
+    Failure::start(format!("a simulator cannot start: {error}"))
+}
