@@ -18,7 +18,7 @@ use rules::Limit;
 use source::Package;
 
 /// Crates that exceed a limit, with the value they must not grow beyond. An entry must go once the limit is met.
-const EXCEPTIONS: &[(&str, Limit, usize)] = &[("mpss-devtools", Limit::CycleFiles, 64)];
+const EXCEPTIONS: &[(&str, Limit, usize)] = &[];
 
 /// The workspace crates that each crate may depend on, without the `mpss-` prefix. Dev-dependencies are not restricted.
 const MAY_USE: &[(&str, &str)] = &[

@@ -11,11 +11,10 @@ use super::count::bytes_below;
 use super::latency::{Latency, figure, ms, per_second, ratio};
 use super::processes::{Province, bench_url, usage_of};
 use super::proof::Acknowledged;
-use super::proposer::wait_for_eviction_policy;
 use super::proposer::{Done, Purchases, Refunds, Rows, millis};
 use super::scale::{follower, fresh_start};
 use super::usage::Usage;
-use super::{Bench, PRICE, ask_leader, read, rows, shop};
+use super::{Bench, PRICE, ask_leader, read, rows, shop, wait_for_eviction_policy};
 use crate::command_line::{BenchArguments, Failure, Printer};
 
 const PARTS: u64 = 20;

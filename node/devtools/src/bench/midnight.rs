@@ -14,9 +14,8 @@ use super::door::{self, Errand};
 use super::latency::{Latency, figure, ms, new_histogram};
 use super::processes::{Province, bench_url};
 use super::proof::Acknowledged;
-use super::proposer::wait_for_eviction_policy;
 use super::proposer::{micros, millis};
-use super::{Bench, PRICE, read, rows, shop};
+use super::{Bench, PRICE, read, rows, shop, wait_for_eviction_policy};
 use crate::command_line::{BenchArguments, Failure, Printer};
 use crate::launcher::clocks::ahead_ms;
 

@@ -42,13 +42,11 @@ use latency::figure;
 use processes::{Province, bench_url};
 use proposer::{Done, Load, Purchases};
 use report::{Aftermath, Measured, Report};
-use shop::Shop;
+use shop::{PRICE, Shop};
 use usage::Usage;
 
 /// Opening balance of each account, in fen: enough for every purchase of the bench.
 const BALANCE: i64 = 500_000;
-/// Price of everything, in fen.
-const PRICE: i64 = 1;
 /// Duration of the disk measurement.
 const DISK_TIME: Duration = Duration::from_secs(3);
 /// Purchases in one request at the door for batches, and requests under way there.
@@ -284,6 +282,18 @@ async fn rows(province: &Province) -> Result<proposer::Rows, Failure> {
     let leader = province.leader().await?;
     let answer = province.caller.get(&[bench_url(leader)], "/bench/state").await?;
     read(answer)
+}
+
+/// Waits until the leader of a new group has set the eviction policy, so that it does not change during a measurement.
+async fn wait_for_eviction_policy(province: &Province) -> Result<(), Failure> {
+    let deadline = Instant::now() + Duration::from_secs(60);
+    while !rows(province).await?.has_cold_policy {
+        if Instant::now() > deadline {
+            return Err(Failure::start("the province has not set its eviction policy"));
+        }
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
+    Ok(())
 }
 
 async fn ask_leader<T: serde::de::DeserializeOwned>(

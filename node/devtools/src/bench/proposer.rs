@@ -427,15 +427,3 @@ pub(super) fn micros(duration: Duration) -> u64 {
 pub(super) fn millis(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
-
-/// Waits until the leader of a new group has set the eviction policy, so that it does not change during a measurement.
-pub(super) async fn wait_for_eviction_policy(province: &super::processes::Province) -> Result<(), Failure> {
-    let deadline = std::time::Instant::now() + std::time::Duration::from_secs(60);
-    while !super::rows(province).await?.has_cold_policy {
-        if std::time::Instant::now() > deadline {
-            return Err(Failure::start("the province has not set its eviction policy"));
-        }
-        tokio::time::sleep(std::time::Duration::from_millis(100)).await;
-    }
-    Ok(())
-}

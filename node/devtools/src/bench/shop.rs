@@ -2,12 +2,13 @@
 
 use mpss_api_types::{ProductRequest, endpoints, yuan};
 
-use super::PRICE;
 use super::http1::ID_BYTES;
 use super::processes::Province;
 use crate::command_line::Failure;
 use crate::products::put_on_sale;
 
+/// Price of every product, in fen.
+pub(super) const PRICE: i64 = 1;
 /// No order of the bench may run into its delivery deadline while the outbox is behind, in ms.
 const DELIVERY_DEADLINE_MS: u32 = 600_000;
 

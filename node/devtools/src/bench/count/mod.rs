@@ -15,9 +15,8 @@ use super::door::{self, Errand};
 use super::latency::figure;
 use super::midnight::set_clocks;
 use super::processes::Province;
-use super::proposer::wait_for_eviction_policy;
 use super::shop::{self, Shop};
-use super::{Bench, report, rows};
+use super::{Bench, report, rows, wait_for_eviction_policy};
 use crate::command_line::{Align, BenchArguments, Failure, Printer, Table};
 
 mod bounds;

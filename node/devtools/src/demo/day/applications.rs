@@ -4,7 +4,7 @@
 use mpss_api_types::{Response, endpoints, fen, yuan};
 use serde_json::{Value, json};
 
-use super::Shelf;
+use super::shelf::Shelf;
 use crate::command_line::Failure;
 use crate::demo::cast::PASSWORD;
 use crate::demo::stage::{Bought, Purchase, Stage};

@@ -6,7 +6,7 @@ use mpss_api_types::{Response, yuan};
 use mpss_simulators::sms::code_in;
 use serde_json::{Value, json};
 
-use super::{Shelf, province};
+use super::shelf::{Shelf, province};
 use crate::command_line::Failure;
 use crate::command_line::pepper;
 use crate::demo::cast::Person;

@@ -3,7 +3,7 @@
 use mpss_api_types::{endpoints, yuan};
 use serde_json::json;
 
-use super::Shelf;
+use super::shelf::Shelf;
 use crate::command_line::Failure;
 use crate::demo::stage::{Purchase, Stage};
 

@@ -10,7 +10,7 @@ use futures::stream::{FuturesUnordered, StreamExt};
 use mpss_api_types::{Client, OrderResponse, Request, Response};
 use tokio::sync::watch;
 
-use super::{Shelf, province};
+use super::shelf::{Shelf, province};
 use crate::command_line::Failure;
 use crate::demo::cast::Person;
 use crate::demo::nation::{LOOK_MAX, LOOK_PAUSE};

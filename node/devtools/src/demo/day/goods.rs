@@ -6,7 +6,7 @@ use mpss_api_types::{ProductRequest, endpoints, yuan};
 use mpss_domain::ProvinceId;
 use serde_json::json;
 
-use super::{Shelf, province};
+use super::shelf::{Shelf, province};
 use crate::command_line::Failure;
 use crate::demo::payout_account;
 use crate::demo::stage::{Product, Stage};

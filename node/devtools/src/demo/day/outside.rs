@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use mpss_api_types::{OpenAccountRequest, Request, Response, endpoints, yuan};
 use serde_json::json;
 
-use super::{Shelf, province};
+use super::shelf::{Shelf, province};
 use crate::command_line::Failure;
 use crate::demo::cast::{PASSWORD, Person};
 use crate::demo::nation::LOOK_PAUSE;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use mpss_api_types::{endpoints, yuan};
 use mpss_domain::ProvinceId;
 
-use super::{Shelf, province};
+use super::shelf::{Shelf, province};
 use crate::command_line::Failure;
 use crate::demo::cast::PASSWORD;
 use crate::demo::nation::LOOK_PAUSE;

@@ -2,7 +2,7 @@
 
 use mpss_api_types::endpoints;
 
-use super::{Shelf, province};
+use super::shelf::{Shelf, province};
 use crate::command_line::Failure;
 use crate::demo::cast::{Person, WRONG_PASSWORD};
 use crate::demo::stage::{Purchase, Stage};

@@ -3,7 +3,7 @@
 use mpss_api_types::{endpoints, yuan};
 use serde_json::json;
 
-use super::{Shelf, province};
+use super::shelf::{Shelf, province};
 use crate::command_line::Failure;
 use crate::demo::cast::{PASSWORD, Person};
 use crate::demo::stage::{Bought, Purchase, Stage};

@@ -1,0 +1,33 @@
+//! Runs the subcommand that the process arguments select.
+
+use std::process::ExitCode;
+
+use clap::FromArgMatches;
+use mpss_node::command_line::{self as server, Printer};
+
+use super::arguments::{self, Arguments, Subcommand};
+use super::{serve, simulate};
+
+/// Parses the process arguments and runs the subcommand.
+#[must_use]
+pub fn run() -> ExitCode {
+    let arguments =
+        Arguments::from_arg_matches(&arguments::command().get_matches()).unwrap_or_else(|error| error.exit());
+    let mut printer = Printer::stdout();
+    let done = match arguments.subcommand {
+        Subcommand::Demo(arguments) => crate::demo::run(&arguments, &mut printer),
+        Subcommand::Bench(arguments) => crate::bench::run(&arguments, &mut printer),
+        Subcommand::Sandbox(arguments) => crate::sandbox::run(&arguments, &mut printer),
+        Subcommand::SpConformance(arguments) => crate::conformance::run(&arguments, &mut printer),
+        Subcommand::Simulate(arguments) => simulate::run(&arguments, &mut printer),
+        Subcommand::BenchNode(arguments) => {
+            server::serve::run(&arguments, &mut serve::BenchNode::default(), &mut printer)
+        }
+        Subcommand::TestNode(arguments) => server::serve::run(&arguments, &mut serve::TestNode, &mut printer),
+        Subcommand::Server(server::Subcommand::Serve(arguments)) => {
+            server::serve::run(&arguments, &mut serve::TestClock, &mut printer)
+        }
+        Subcommand::Server(subcommand) => return server::dispatch(subcommand),
+    };
+    server::exit_code(done, &mut printer)
+}
