@@ -34,6 +34,7 @@ mod api_request;
 mod api_state;
 mod batch;
 mod docs;
+mod errors;
 mod forward;
 mod fulfilment;
 mod in_process_client;

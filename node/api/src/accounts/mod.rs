@@ -20,6 +20,7 @@ use self::account_response::account_response;
 use crate::access::{Route, route};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
+use crate::errors::{of_path, unexpected};
 
 pub(crate) mod account_response;
 pub(crate) mod policy;
@@ -209,16 +210,4 @@ pub(crate) async fn account_answer(api: &ApiState, status: StatusCode, reply: &R
         return Ok(response::created(&body, reply, &format!("/v1/accounts/{}", view.account.id)));
     }
     Ok(response::changed(status, &body, reply))
-}
-
-/// What is asked of something in the path: a refusal that it does not exist is 404.
-pub(crate) fn of_path(not_done: RequestError) -> Problem {
-    Problem::from(not_done).of_path()
-}
-
-/// An outcome that does not belong to the verb: the change happened, so nothing may claim that it did
-/// not; a bug all the same.
-pub(crate) fn unexpected(reply: &Reply) -> Problem {
-    tracing::error!(outcome = ?reply.outcome, index = reply.index, "an outcome that does not belong to the request");
-    Problem::edge(EdgeCode::Internal)
 }

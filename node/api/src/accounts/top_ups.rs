@@ -19,10 +19,10 @@ use mpss_secrets::password::PaymentPassword;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::{of_path, unexpected};
 use crate::access::{Route, route};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::{ApiParts, ApiState};
+use crate::errors::{of_path, unexpected};
 use crate::orders::order_response::call_info;
 use crate::orders::preference_applied;
 use crate::rails::{bank_top_up, recharge};

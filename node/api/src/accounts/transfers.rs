@@ -8,10 +8,10 @@ use mpss_http::validation::amount::amount;
 use mpss_http::validation::field;
 use mpss_http::{EdgeCode, Problem, response};
 
-use super::unexpected;
 use crate::access::{Route, route};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
+use crate::errors::unexpected;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(make, AccountUse), route!(show, SubscriberLook).forward_by_id::<TransferId>()]

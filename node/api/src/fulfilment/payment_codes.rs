@@ -16,9 +16,9 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
-use crate::accounts::{of_path, unexpected};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
+use crate::errors::{of_path, unexpected};
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(issue, AccountUse).forward_by_id::<AccountId>(), route!(place, AccountUse)]

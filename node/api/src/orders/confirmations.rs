@@ -9,9 +9,9 @@ use mpss_http::validation::field;
 use mpss_http::{EdgeCode, Problem, response};
 
 use crate::access::{Route, route};
-use crate::accounts::unexpected;
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
+use crate::errors::unexpected;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(confirm, AccountUse)]

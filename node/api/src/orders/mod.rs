@@ -28,10 +28,10 @@ use utoipa::ToSchema;
 
 use self::order_response::{OrderFound, RefundPart};
 use crate::access::{Route, route};
-use crate::accounts::{of_path, unexpected};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::{ApiParts, ApiState};
 use crate::batch::Taken;
+use crate::errors::{of_path, unexpected};
 use crate::fulfilment::shipping;
 
 pub(crate) mod batches;

@@ -18,9 +18,10 @@ use utoipa::ToSchema;
 
 use crate::access::credential::Credential;
 use crate::access::{Route, route};
-use crate::accounts::{account_answer, of_path, unexpected};
+use crate::accounts::account_answer;
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
+use crate::errors::{of_path, unexpected};
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![

@@ -6,10 +6,10 @@ use mpss_http::validation::field;
 use mpss_http::{EdgeCode, Problem};
 use mpss_secrets::password::PaymentPassword;
 
-use crate::accounts::of_path;
 use crate::accounts::top_ups::{needed, only_fields, taken};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
+use crate::errors::of_path;
 
 const BY_BANK_CARD: &str = "by bank card";
 

@@ -19,9 +19,9 @@ use utoipa::ToSchema;
 use super::bank::digits;
 use crate::access::credential::Credential;
 use crate::access::{Route, route};
-use crate::accounts::{of_path, unexpected};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
+use crate::errors::{of_path, unexpected};
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![

@@ -12,9 +12,9 @@ use utoipa::ToSchema;
 use super::bank::card;
 use crate::access::credential::Credential;
 use crate::access::{Route, route};
-use crate::accounts::of_path;
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
+use crate::errors::of_path;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(change, Credential::Bank).forward_by_id::<BindingId>()]

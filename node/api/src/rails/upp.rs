@@ -28,9 +28,9 @@ use utoipa::ToSchema;
 
 use crate::access::credential::Credential;
 use crate::access::{Route, route};
-use crate::accounts::unexpected;
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::{ApiParts, ApiState};
+use crate::errors::unexpected;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![

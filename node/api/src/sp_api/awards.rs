@@ -12,9 +12,9 @@ use utoipa::ToSchema;
 use super::own_key;
 use crate::access::credential::Credential;
 use crate::access::{Route, route};
-use crate::accounts::unexpected;
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
+use crate::errors::unexpected;
 use crate::fulfilment::awards::{AwardBody, key_of};
 
 pub(crate) fn routes() -> Vec<Route> {

@@ -11,10 +11,10 @@ use super::awards::SpAwardAsk;
 use super::charges::ChargeAsk;
 use crate::access::credential::Credential;
 use crate::access::{Route, route};
-use crate::accounts::unexpected;
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 use crate::batch::{self, BatchBody, Decided, Kind, Line, Taken};
+use crate::errors::unexpected;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(charge, Credential::Sp), route!(award, Credential::Sp)]

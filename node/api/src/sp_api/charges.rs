@@ -15,9 +15,9 @@ use super::order_response::SpOrderBody;
 use super::own_key;
 use crate::access::credential::Credential;
 use crate::access::{Route, route};
-use crate::accounts::{of_path, unexpected};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
+use crate::errors::{of_path, unexpected};
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(ask, Credential::Sp), route!(charge, Credential::Sp)]

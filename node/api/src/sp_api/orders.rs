@@ -18,9 +18,9 @@ use super::order_response::{SpOrderBody, SpOrderFound};
 use super::own_key;
 use crate::access::credential::Credential;
 use crate::access::{Route, route};
-use crate::accounts::{of_path, unexpected};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::{ApiParts, ApiState};
+use crate::errors::{of_path, unexpected};
 use crate::orders::order_response::RefundPart;
 use crate::orders::{DeliveryAsk, preference_applied};
 

@@ -39,7 +39,7 @@ pub(super) fn routes() -> Vec<Route> {
 pub(crate) async fn act(api: &ApiState, request: CallerRequest, command: Verb, secret: Option<String>) -> Answer {
     let mut reply = api.context.propose(&request, command).await?;
     if !matches!(reply.outcome, Outcome::ActWaits(_)) {
-        reply = accepted(reply).map_err(crate::accounts::of_path)?;
+        reply = accepted(reply).map_err(crate::errors::of_path)?;
     }
     Ok(taken(&reply, secret))
 }

@@ -12,9 +12,9 @@ use utoipa::ToSchema;
 
 use crate::access::{Route, route};
 use crate::accounting::rows;
-use crate::accounts::unexpected;
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
+use crate::errors::unexpected;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![

@@ -15,9 +15,9 @@ use utoipa::{IntoParams, ToSchema};
 
 use super::rows;
 use crate::access::{Route, route};
-use crate::accounts::unexpected;
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
+use crate::errors::unexpected;
 
 mod payouts;
 mod sp_api;

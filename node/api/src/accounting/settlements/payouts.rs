@@ -16,9 +16,9 @@ use utoipa::ToSchema;
 use super::SettlementBody;
 use crate::access::{Route, route};
 use crate::accounting::{download, rows};
-use crate::accounts::unexpected;
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
+use crate::errors::unexpected;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![

@@ -13,9 +13,9 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::{Route, route};
-use crate::accounts::unexpected;
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
+use crate::errors::unexpected;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(show, AwardLook).forward_by_id::<SpId>(), route!(move_money, PoolIn | PoolOut).forward_by_id::<SpId>()]

@@ -19,9 +19,9 @@ use utoipa::ToSchema;
 
 use self::documents::{sp_document, validate_document};
 use crate::access::{Route, route};
-use crate::accounts::unexpected;
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
+use crate::errors::unexpected;
 
 pub(crate) mod documents;
 pub(crate) mod policy;

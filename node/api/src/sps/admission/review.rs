@@ -14,9 +14,9 @@ use utoipa::ToSchema;
 
 use super::ApplicationMoved;
 use crate::access::{Route, route};
-use crate::accounts::unexpected;
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
+use crate::errors::unexpected;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![route!(decide, SpAdmit).forward_by_id::<SpApplicationId>()]

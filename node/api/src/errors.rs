@@ -1,0 +1,17 @@
+//! Problems that many handlers return.
+
+use mpss_core::request_error::RequestError;
+use mpss_domain::Reply;
+use mpss_http::{EdgeCode, Problem};
+
+/// Converts the error of a request about the resource in the path. A missing resource is 404.
+pub(crate) fn of_path(not_done: RequestError) -> Problem {
+    Problem::from(not_done).of_path()
+}
+
+/// Logs an outcome that the command cannot have, and returns 500. The command was applied, so the response must not claim
+/// otherwise.
+pub(crate) fn unexpected(reply: &Reply) -> Problem {
+    tracing::error!(outcome = ?reply.outcome, index = reply.index, "an outcome that does not belong to the request");
+    Problem::edge(EdgeCode::Internal)
+}
