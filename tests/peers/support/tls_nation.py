@@ -99,7 +99,7 @@ class Nation:
         )
         for node in self.all():
             config = Path(node.config)
-            config.write_text(config.read_text().replace("127.0.0.1", host).replace("[door]\n", DOOR) + SETTINGS + addresses)
+            config.write_text(config.read_text().replace("127.0.0.1", host) + DOOR + SETTINGS + addresses)
 
     def all(self):
         return [node for nodes in self.nodes.values() for node in nodes]
