@@ -61,8 +61,6 @@ impl From<ClientError> for String {
 #[derive(Clone)]
 pub struct Client {
     link: Arc<dyn NodeLink>,
-    /// `None` stands for the system clock, which can be created only inside a runtime.
-    clock: Option<Arc<dyn Clock>>,
     key_prefix: String,
     keys: Arc<AtomicU64>,
     token: Option<String>,
@@ -74,19 +72,13 @@ impl Client {
     /// Creates a client whose generated idempotency keys start with `key_prefix`, which must be unique for its caller.
     pub fn new(key_prefix: impl Into<String>, link: Arc<dyn NodeLink>) -> Self {
         let (key_prefix, keys) = (key_prefix.into(), Arc::new(AtomicU64::new(1)));
-        Self { link, clock: None, key_prefix, keys, token: None, attempt_timeout: ATTEMPT_TIMEOUT, log: None }
+        Self { link, key_prefix, keys, token: None, attempt_timeout: ATTEMPT_TIMEOUT, log: None }
     }
 
     /// Returns a client that sends this bearer token.
     #[must_use]
     pub fn with_token(&self, token: &str) -> Self {
         Self { token: Some(token.to_owned()), ..self.clone() }
-    }
-
-    /// Returns a client that takes timeouts, backoff and signature times from `clock`.
-    #[must_use]
-    pub fn with_clock(&self, clock: Arc<dyn Clock>) -> Self {
-        Self { clock: Some(clock), ..self.clone() }
     }
 
     /// Returns a client with this timeout for each attempt, instead of 20 s.
@@ -159,7 +151,7 @@ impl Client {
         timeout: Duration,
     ) -> Result<Response, ClientError> {
         assert!(!nodes.is_empty(), "no node for {request:?}");
-        let (request, clock) = (self.keyed(request), self.clock());
+        let (request, clock) = (self.keyed(request), TokioClock::new());
         let (start, mut attempts, mut backoff) = (clock.monotonic(), 0, BACKOFF.0);
         loop {
             for node in nodes {
@@ -189,7 +181,7 @@ impl Client {
     /// # Errors
     /// [`ClientError::Unknown`] if there is no complete response.
     pub async fn send_once<T>(&self, node: &str, request: &Request<T>) -> Result<Response, ClientError> {
-        let (request, clock) = (self.keyed(request), self.clock());
+        let (request, clock) = (self.keyed(request), TokioClock::new());
         let (start, sent_ms) = (clock.monotonic(), clock.real_ms());
         let mut message = request.message(sent_ms);
         message.headers.extend(self.token.iter().map(|token| ("authorization".to_owned(), format!("Bearer {token}"))));
@@ -215,10 +207,6 @@ impl Client {
     /// [`ClientError::Unknown`] if there is no complete response within `timeout`.
     pub async fn probe(&self, node: &str, path: &str, timeout: Duration) -> Result<Response, ClientError> {
         self.with_attempt_timeout(timeout).send_once(node, &Request::get(path).header("mpss-to-leader", "1")).await
-    }
-
-    fn clock(&self) -> Arc<dyn Clock> {
-        self.clock.clone().unwrap_or_else(|| Arc::new(TokioClock::new()))
     }
 
     fn keyed<T>(&self, request: &Request<T>) -> Request {
