@@ -2,7 +2,6 @@
 
 import contextlib
 import errno
-import fcntl
 import itertools
 import json
 import os
@@ -90,14 +89,6 @@ class Process:
             self.kill()
 
 
-@contextlib.contextmanager
-def port_choice_lock():
-    """Serializes the start of commands that choose free ports on 127.0.0.1 and bind them later."""
-    with open(Path(tempfile.gettempdir(), f"mpss-peers-{os.getuid()}.lock"), "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        yield
-
-
 class AllInOne(Process):
     """`mpss demo` or `mpss sandbox`, started at a fixed business time. `ready` is the content of its ready file."""
 
@@ -116,8 +107,7 @@ class Sandbox(AllInOne):
     """`mpss sandbox`, sending its webhooks to `webhook_url`."""
 
     def __init__(self, mpss, parent, webhook_url):
-        with port_choice_lock():
-            super().__init__(mpss, Path(tempfile.mkdtemp(prefix="sandbox-", dir=parent)), "sandbox", "--notice-url", webhook_url)
+        super().__init__(mpss, Path(tempfile.mkdtemp(prefix="sandbox-", dir=parent)), "sandbox", "--notice-url", webhook_url)
 
 
 class DemoProcess(AllInOne):
@@ -144,8 +134,7 @@ class DemoProcess(AllInOne):
         arguments += tuple(f"--set={line}" for line in toml_lines(self.SETTINGS | (settings or {})))
         if "--secure" in arguments:
             # This mode takes no --data-dir, and so always chooses its own ports.
-            with port_choice_lock():
-                super().__init__(mpss, folder, "demo", *arguments, **options)
+            super().__init__(mpss, folder, "demo", *arguments, **options)
             self.data = Path(self.ready["ca"]).parent.parent
         else:
             self.data = folder / "nation"
