@@ -105,7 +105,7 @@ impl ReplicaTasks {
         // Disk reads block, so they run on a dedicated thread.
         let opening = StorageOpener { options: options.clone(), executes, seams: seams.clone(), fatal: fatal.clone() };
         let opened = scope
-            .on_dedicated("replica open", async move { opening.open().await })
+            .on_dedicated("replica open", Box::pin(async move { opening.open().await }))
             .await
             .ok_or_else(|| StartError::Raft("the replica was ended while it started".to_owned()))??;
         let Opened { disk, disks, disk_changes, starts, log, log_disk, snapshots, state, history, blob_dir } = opened;
