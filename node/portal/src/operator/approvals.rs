@@ -146,7 +146,8 @@ pub(super) async fn approve_all(request: PageRequest) -> PageResult {
     let (body, mut first_refusal) = (json!({ "approved": true }), None);
     for id in request.or_error_page(selected_ids(&request))? {
         let key = request.or_error_page(request.idempotency_key(&format!("{name} {id}")))?;
-        let result: Result<IgnoredAny, _> = request.api().post(&["acts", id, "decision"], &key, Some(&body)).await;
+        let call = Request::<IgnoredAny>::at("POST", &["acts", id, "decision"]).with_key(key).json(&body);
+        let result = request.api().call(call).await;
         first_refusal = first_refusal.or(result.err());
     }
     match first_refusal {

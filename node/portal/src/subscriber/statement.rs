@@ -27,7 +27,7 @@ struct StatementPage {
 
 /// A statement entry with its display names.
 struct Line {
-    entry: Entry,
+    entry: StatementEntry,
     /// Product title, or the entry kind if there is no product.
     title: String,
     /// The merchant, or the other side of a transfer.
