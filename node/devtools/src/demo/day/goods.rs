@@ -24,8 +24,8 @@ struct Offer {
 }
 
 /// How the simulated SP `late-kitchen` must not answer in time, in ms.
-const SHORT_DEADLINE_MS: u64 = 1_500;
-const USUAL_DEADLINE_MS: u64 = 30_000;
+const SHORT_DEADLINE_MS: u32 = 1_500;
+const USUAL_DEADLINE_MS: u32 = 30_000;
 
 pub(super) async fn set_up(stage: &mut Stage<'_>) -> Result<Option<Shelf>, Failure> {
     stage.scene("商户与商品", "SPs (service providers) are admitted, products reviewed and published");

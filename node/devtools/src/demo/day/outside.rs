@@ -60,6 +60,7 @@ async fn bind(stage: &mut Stage<'_>, person: &Person, mode: &str, told: &str) ->
         "msisdn": person.msisdn.to_string(), "bank": "01020000", "card_token": token,
         "card_last_four": &token[15..], "mode": mode, "holder_checked": true,
     });
+    let begun = Instant::now();
     let request = Request::post(PATH, &body).signed(&stage.nation.secret(Secret::Bank));
     let asked = stage.caller.send(&doors, &request).await?;
     if stage.must(&who, "has a card bound by the bank", asked).is_none() {
