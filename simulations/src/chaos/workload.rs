@@ -89,7 +89,6 @@ impl Market {
     }
 
     /// Returns the `turn`th of a series of purchases at `serving` that are valid at any time.
-    #[must_use]
     pub fn plain_purchase(&self, serving: &str, key: &str, turn: usize) -> Request {
         let home = if serving == NATIONAL { &self.provinces[turn % self.provinces.len()] } else { serving };
         let product = if serving == NATIONAL { &self.national } else { &self.local[home] };

@@ -476,7 +476,6 @@ pub fn masked(msisdn: &str) -> String {
 }
 
 /// An order of one piece, paid from the stored-value account.
-#[must_use]
 pub fn purchase(key: &str, msisdn: &str, product: &str, location: Option<&str>) -> Request {
     let (channel, location) = ("web".into(), location.map(Into::into));
     let body = PlaceOrderRequest { channel, location, ..PlaceOrderRequest::new(msisdn, product, PASSWORD) };
