@@ -24,9 +24,9 @@ pub(crate) async fn set_up(trade: Trade<'_>) -> Place {
     let product = trade.publish("44", &Goods::new(&sp, "thing", "local", 100)).await;
     let account = trade.open_with("44", &buyer, 100_000).await;
     trade.open("44", &payee, None).await;
-    let order = trade.buy("44", "the-order", &buyer, &product).await.expect("answered").text("order_id");
+    let order = trade.buy("44", "the-order", &buyer, &product).await.expect("answered").expect_text("order_id");
     mpss_tests::patience::until("delivered", TIMEOUT, async || {
-        let status = trade.order("44", &order, 5).await?.text("status");
+        let status = trade.order("44", &order, 5).await?.expect_text("status");
         if status == "delivered" { Ok(()) } else { Err(status) }
     })
     .await;
