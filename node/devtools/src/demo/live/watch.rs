@@ -18,8 +18,6 @@ pub(super) struct Group {
     pub(super) nodes: Vec<(String, String, bool)>,
     /// Name of the leader; `None` while there is none.
     pub(super) leader: Option<String>,
-    /// What subscribers of the province have in their wallets, in fen.
-    pub(super) wallets: i128,
 }
 
 /// Looks without end.
@@ -28,9 +26,7 @@ pub(super) async fn look_on(cluster: Arc<Cluster>, view: Shared) {
     loop {
         let ledgers = Ledgers::read(&cluster).await;
         for province in cluster.province_ids() {
-            // What is owed to subscribers stands on the credit side.
-            let wallets = ledgers.books.get(&province).map_or(0, |books| -books.balance(|name| name == "wallets"));
-            let mut group = Group { wallets, ..Group::default() };
+            let mut group = Group::default();
             for node in cluster.nodes_of(province) {
                 group.nodes.push((node.name().to_owned(), node.url(), node.runs()));
                 if cluster.is_leader(&node).await {
