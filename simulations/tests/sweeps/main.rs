@@ -30,8 +30,8 @@ fn assert_production_features_ran(report: &str) {
     assert_eq!(count(report, "SMS duplicated over SMPP"), 0, "{report}");
 }
 
-/// Asserts that the reference model compared some log entries, and at least this share of them. The share is 0 for scenarios
-/// with external rails or accounting, where the model stops early.
+/// Asserts that the reference model compared at least this share of the log entries. With external rails or accounting it
+/// stops at the first such command, after little more than the setup (about 9 %).
 fn assert_model_compared(report: &str, percent_min: u64) {
     let (compared, skipped) = (count(report, "model entries compared"), count(report, "model entries not compared"));
     assert!(compared > 0 && 100 * compared >= percent_min * (compared + skipped), "{report}");
@@ -49,7 +49,7 @@ fn eviction_to_disk_violates_no_property() {
 
 #[test]
 fn payment_by_external_rails_violates_no_property() {
-    sweep("rails", 5, 0);
+    sweep("rails", 5, 5);
 }
 
 #[test]
@@ -113,7 +113,7 @@ fn cards_and_tickets_keep_every_promise_and_all_of_it_happens() {
 fn days_are_closed_and_all_of_the_finance_desks_work_happens() {
     let report = passes(&["sweep", "accounting", "--seeds", "1..2", "--require", "nothing"]);
     assert!(report.contains("2 seeds, 0 violations"), "{report}");
-    assert_model_compared(&report, 0);
+    assert_model_compared(&report, 5);
     // Two seeds, three provinces and the national platform, two days.
     assert_eq!(count(&report, "days certified"), 2 * 4 * 2, "{report}");
     for happened in [
