@@ -151,7 +151,11 @@ impl<'de> Deserializer<'de> for &mut Sampler<'_> {
         visitor.visit_enum(ChosenVariant { sampler: self, variant })
     }
 
-    serde::forward_to_deserialize_any! { i8 f32 f64 char bytes unit_struct identifier ignored_any }
+    fn deserialize_unit_struct<V: Visitor<'de>>(self, _: &'static str, visitor: V) -> Result<V::Value, Error> {
+        visitor.visit_unit()
+    }
+
+    serde::forward_to_deserialize_any! { i8 f32 f64 char bytes identifier ignored_any }
 }
 
 impl Sampler<'_> {

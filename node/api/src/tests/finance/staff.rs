@@ -32,7 +32,8 @@ async fn finance_approves_what_another_has_made_and_the_audit_log_names_both() {
     let auditor = door_of(&shop, "dong", Role::Auditor, None).await;
     let terms = "/v1/agreements/ismp";
     ask(&auditor, change("PUT", terms, json!({}))).await.problem(403, "not_permitted");
-    let pending = ask(&xia, change("PUT", terms, json!({}))).await.is(202).json();
+    // The router supplies the caller; `anonymous` only keeps the test client from approving.
+    let pending = ask(&xia, change("PUT", terms, json!({})).anonymous()).await.is(202).json();
     ask(&xia, decision(&pending, true)).await.problem(422, "decided_by_maker");
     let forged = json!({"approved": true, "by": "qiu"}).to_string();
     ask(&xia, decision(&pending, true).body(forged)).await.problem(400, "unknown_field");
