@@ -48,19 +48,19 @@ pub enum AuthMode {
 pub struct OperatorSettings {
     /// Company sign-in.
     pub oidc: OidcSettings,
-    /// Certificates of people.
+    /// Client certificates of staff users (`mpss ca person`).
     pub client_certificate: ClientCertificate,
 }
 
-/// A door's demand for client certificates.
+/// A listener's policy for client certificates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ClientCertificate {
-    /// Nobody is asked for one.
+    /// No certificate is requested.
     Off,
-    /// One that is shown counts.
+    /// A certificate is accepted as a credential.
     Optional,
-    /// No connection without one.
+    /// Connections without a certificate are rejected.
     Required,
 }
 
@@ -68,11 +68,11 @@ pub enum ClientCertificate {
 #[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct OidcSettings {
-    /// Its issuer URL; empty for no company sign-in.
+    /// Issuer URL of the company's OpenID Connect provider; empty to disable company sign-in.
     pub issuer: String,
-    /// Our name there.
+    /// Client id at the provider.
     pub client_id: String,
-    /// Our password there.
+    /// Client secret at the provider.
     pub client_secret: String,
 }
 
@@ -86,9 +86,10 @@ impl std::fmt::Debug for OidcSettings {
 #[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AuditSettings {
-    /// Seed of the Ed25519 key that signs and cosigns checkpoints, in hex; may be empty.
+    /// Ed25519 seed that signs checkpoints of the audit log and cosigns those of other provinces: 32 bytes as 64 hex
+    /// digits, the same on all nodes of a province.
     pub key: String,
-    /// Time between two checkpoints at least, in ms.
+    /// Minimum interval between checkpoints, in ms. No checkpoint is written while the log does not grow.
     pub checkpoint_ms: u64,
 }
 

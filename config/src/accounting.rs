@@ -18,27 +18,29 @@ pub(crate) const KEYS: &[Key] = &[
     Key { path: "accounting.sign_key", kind: Kind::LongKeyOrEmpty },
 ];
 
-/// Section `[accounting]`: what is this node's own. Where files end, and all terms, are replicated.
+/// Section `[accounting]`: local settings. File boundaries and commercial terms are part of the replicated state.
 #[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AccountingSettings {
-    /// Folder of the CDR files; a relative path is below the data folder.
+    /// Directory to which this node writes CDR files for the billing system; relative to the data directory. Each node
+    /// needs its own.
     pub cdr_folder: String,
-    /// Suffix of the empty file that follows each CDR file; empty for none.
+    /// Suffix of the empty marker file that follows each CDR file, such as ".ok"; empty for no marker.
     pub cdr_done_suffix: String,
-    /// Where the leader sends CDR files; empty for nowhere.
+    /// Base URL to which the leader uploads each CDR file, in order, with PUT; empty to disable.
     pub cdr_push_url: String,
-    /// HMAC key that signs them, in hex; may be empty without a URL.
+    /// HMAC key for those uploads, agreed with the billing system: 32 bytes as 64 hex digits.
     pub cdr_push_key: String,
-    /// Time that billing has for a receipt, in ms.
+    /// Time within which the billing system must acknowledge a CDR file, in ms.
     pub receipt_due_ms: u64,
-    /// Largest file of a counterparty, in bytes.
+    /// Maximum size of a counterparty's file, in bytes.
     pub file_bytes_max: u64,
-    /// Folder from which files and receipts are taken; empty for none.
+    /// Directory from which this node imports counterparties' files and billing receipts; relative to the data
+    /// directory; empty to disable. Each node needs its own.
     pub inbox: String,
-    /// Years for which papers and journal must be kept.
+    /// Retention period of counterparties' files and the journal, in years. A node never deletes either.
     pub keep_years: u16,
-    /// Seed of the Ed25519 key that signs certificates, in hex; may be empty.
+    /// Ed25519 seed that signs day-end certificates: 32 bytes as 64 hex digits, the same on all nodes of a province.
     pub sign_key: String,
 }
 

@@ -13,20 +13,20 @@ pub(crate) const KEYS: &[Key] = &[
     number("backup.snapshots_kept", 1, 1_000, "snapshots"),
 ];
 
-/// Section `[backup]`: a copy of what the node applies, a second behind.
+/// Section `[backup]`: continuous backup, about one second behind.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct BackupSettings {
-    /// Backups of several nodes may share it; empty for none.
+    /// Backup directory, preferably on another machine; empty to disable. Nodes may share it.
     pub folder: String,
-    /// Time between two snapshots in it.
+    /// Interval between snapshots in the backup, in ms. The log is copied every second.
     pub snapshot_interval_ms: u64,
-    /// Snapshots kept; one can go back to any moment since the oldest.
+    /// Number of snapshots to retain. Any point since the oldest can be restored.
     pub snapshots_kept: usize,
 }
 
 impl BackupSettings {
-    /// Time between two snapshots in it.
+    /// Returns [`Self::snapshot_interval_ms`] as a duration.
     #[must_use]
     pub const fn snapshot_interval(&self) -> Duration {
         Duration::from_millis(self.snapshot_interval_ms)

@@ -19,17 +19,17 @@ pub(crate) struct Checked {
 }
 
 impl Checked {
-    /// Takes a value out, as text.
+    /// Removes a value and returns it as a string.
     pub(crate) fn take(&mut self, path: &str) -> Option<String> {
         self.values.remove(path).map(|value| value.to_string())
     }
 
-    /// Sets a text; the origin of a value that is there stays.
+    /// Sets a string, keeping the origin of an existing value.
     pub(crate) fn put(&mut self, path: &str, text: &str) {
         self.values.entry(path.to_owned()).or_default().kind = text.into();
     }
 
-    /// Checks the merged layers; `sections` tells where each section of the file begins.
+    /// Validates the merged layers. `sections` has the position of each section in the file.
     pub(crate) fn new(root: &Map<String, Value>, sections: BTreeMap<String, String>, keys: &[&[Key]]) -> Self {
         let keys: Vec<&Key> = keys.iter().copied().flatten().collect();
         let mut check =
@@ -57,7 +57,7 @@ impl Checked {
         Ok(root)
     }
 
-    /// A number that is right in itself.
+    /// Returns the number at `path` if it is valid.
     pub(crate) fn number(&self, path: &str) -> Option<u64> {
         match self.values.get(path)?.kind {
             ValueKind::U64(number) => Some(number),
@@ -65,7 +65,7 @@ impl Checked {
         }
     }
 
-    /// A text that is right in itself.
+    /// Returns the string at `path` if it is valid.
     pub(crate) fn text(&self, path: &str) -> Option<&str> {
         match &self.values.get(path)?.kind {
             ValueKind::String(text) => Some(text),
@@ -73,7 +73,7 @@ impl Checked {
         }
     }
 
-    /// The texts of a list that is right; else none.
+    /// Returns the strings of the list at `path`; empty if it is invalid.
     pub(crate) fn texts(&self, path: &str) -> Vec<String> {
         match self.values.get(path).map(|value| &value.kind) {
             Some(ValueKind::Array(texts)) => texts.iter().map(ToString::to_string).collect(),
@@ -91,7 +91,7 @@ impl Checked {
             .collect()
     }
 
-    /// `key = value (source)`, as other problems speak of it.
+    /// Formats `key = value (source)` for an error message.
     pub(crate) fn shown(&self, path: &str) -> String {
         match self.values.get(path) {
             Some(value) => format!("{path} = {} ({})", shown(value), value.origin().unwrap_or("unknown")),
@@ -99,7 +99,7 @@ impl Checked {
         }
     }
 
-    /// Adds a problem with a value that is right in itself.
+    /// Records that a valid value conflicts with another.
     pub(crate) fn add(&mut self, path: &str, expected: String) {
         let value = self.values.get(path);
         self.problems.push(Problem {
@@ -110,7 +110,7 @@ impl Checked {
         });
     }
 
-    /// The same for a value that is never shown.
+    /// Like [`Self::add`], but does not show the value.
     pub(crate) fn add_secret(&mut self, path: &str, expected: String) {
         let source = self.values.get(path).map(|value| value.origin().unwrap_or("unknown").to_owned());
         self.problems.push(Problem { key: path.to_owned(), value: None, source, expected });
@@ -127,7 +127,7 @@ struct Check<'a> {
     sections: BTreeMap<String, String>,
     values: BTreeMap<String, Value>,
     problems: Vec<Problem>,
-    /// Paths that were refused; what is missing below them is not worth a word.
+    /// Rejected paths. Missing values below them are not reported.
     spoilt: BTreeSet<String>,
 }
 
@@ -262,7 +262,7 @@ fn is_section_or_key(path: &str, pattern: &str) -> bool {
     path.split('.').all(|part| patterns.next().is_some_and(|pattern| pattern == "*" || pattern == part))
 }
 
-/// A value for a person, shortened.
+/// Formats a value for an error message, truncated.
 fn shown(value: &Value) -> String {
     let text = match &value.kind {
         ValueKind::String(text) => format!("{text:?}"),
@@ -278,7 +278,7 @@ fn shown(value: &Value) -> String {
     text
 }
 
-/// How many characters have to be changed, added or left out to get from one text to the other.
+/// Returns the Levenshtein distance.
 fn distance(from: &str, to: &str) -> usize {
     let to: Vec<char> = to.chars().collect();
     let mut row: Vec<usize> = (0..=to.len()).collect();

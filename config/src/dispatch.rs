@@ -17,52 +17,52 @@ pub(crate) const KEYS: &[Key] = &[
     number("dispatch.national_goods_ms", 10, 3_600_000, "ms"),
 ];
 
-/// Sending home.
+/// Calls to other provinces.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DispatchSettings {
-    /// Timeout of a single attempt, in ms.
+    /// Timeout of one request to another province, in ms.
     pub try_deadline_ms: u64,
-    /// Deadline for all attempts while the buyer waits, in ms.
+    /// Total time for all attempts while the buyer waits, in ms. The payment then continues in the background.
     pub payment_deadline_ms: u64,
-    /// Pause before the first retry.
+    /// Initial retry backoff, in ms; it doubles with each attempt, with jitter.
     pub pause_min_ms: u64,
-    /// Longest pause between retries.
+    /// Maximum retry backoff, in ms.
     pub pause_max_ms: u64,
-    /// Failures in a row that open a province's circuit.
+    /// Number of consecutive failures that open a province's circuit breaker.
     pub circuit_failures: u32,
-    /// Time for which an open circuit breaker rejects calls, in ms.
+    /// Time for which an open circuit breaker rejects calls before it allows a probe, in ms.
     pub circuit_open_ms: u64,
-    /// Polling interval for changes to national products, in ms; leader only.
+    /// Interval at which the leader polls the national platform for product changes, in ms.
     pub national_goods_ms: u64,
 }
 
 impl DispatchSettings {
-    /// Timeout of a single attempt.
+    /// Returns [`Self::try_deadline_ms`] as a duration.
     #[must_use]
     pub const fn try_deadline(&self) -> Duration {
         Duration::from_millis(self.try_deadline_ms)
     }
 
-    /// Deadline for all attempts while the buyer waits.
+    /// Returns [`Self::payment_deadline_ms`] as a duration.
     #[must_use]
     pub const fn payment_deadline(&self) -> Duration {
         Duration::from_millis(self.payment_deadline_ms)
     }
 
-    /// Pause before the first retry.
+    /// Returns [`Self::pause_min_ms`] as a duration.
     #[must_use]
     pub const fn pause_min(&self) -> Duration {
         Duration::from_millis(self.pause_min_ms)
     }
 
-    /// Longest pause between retries.
+    /// Returns [`Self::pause_max_ms`] as a duration.
     #[must_use]
     pub const fn pause_max(&self) -> Duration {
         Duration::from_millis(self.pause_max_ms)
     }
 
-    /// Time for which an open circuit breaker rejects calls.
+    /// Returns [`Self::circuit_open_ms`] as a duration.
     #[must_use]
     pub const fn circuit_open(&self) -> Duration {
         Duration::from_millis(self.circuit_open_ms)

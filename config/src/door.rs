@@ -16,56 +16,58 @@ pub(crate) const KEYS: &[Key] = &[
     number("door.body_bytes_max", 1_024, 16_777_216, "bytes"),
     number("door.header_deadline_ms", 10, 60_000, "ms"),
     number("door.request_deadline_ms", 100, 600_000, "ms"),
-    number("door.subscriber_requests_per_second", 0, 1_000_000, "requests a second (0 for no bound)"),
-    number("door.address_requests_per_second", 0, 1_000_000, "requests a second (0 for no bound)"),
-    number("door.channel_requests_per_second", 0, 1_000_000, "requests a second (0 for no bound)"),
-    number("door.person_requests_per_second", 0, 1_000_000, "requests a second (0 for no bound)"),
-    number("door.token_requests_per_second", 0, 1_000_000, "requests a second (0 for no bound)"),
-    number("door.province_requests_per_second", 0, 1_000_000, "requests a second (0 for no bound)"),
+    number("door.subscriber_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
+    number("door.address_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
+    number("door.channel_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
+    number("door.person_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
+    number("door.token_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
+    number("door.province_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
 ];
 
-/// The public API's listener.
+/// Limits of the HTTP listeners.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DoorSettings {
-    /// Connections at most.
+    /// Maximum number of connections per listener.
     pub connections_max: usize,
-    /// Connections of one address at most that stay open without a credential.
+    /// Maximum number of unauthenticated connections per IP address that stay open beyond the header timeout.
     pub address_connections_max: usize,
-    /// Certificates of channels.
+    /// Client certificates of channels (`mpss ca channel`).
     pub channel_certificate: crate::ClientCertificate,
-    /// TLS handshakes under way at most, at each door.
+    /// Maximum number of concurrent TLS handshakes per listener; a new one evicts the oldest. The header timeout
+    /// applies to each.
     pub handshakes_max: usize,
-    /// Requests being worked on at most; more are answered 503 at once.
+    /// Maximum number of concurrent requests; further requests get 503 immediately.
     pub requests_in_flight_max: usize,
-    /// Largest body.
+    /// Maximum size of a request body, in bytes.
     pub body_bytes_max: usize,
-    /// A request's headers must have come within this time.
+    /// Timeout for receiving the request headers, in ms.
     pub header_deadline_ms: u64,
-    /// A request must have been answered within this time.
+    /// Timeout for handling a request, in ms.
     pub request_deadline_ms: u64,
-    /// Requests a second one subscriber may make, on average; 0 for no bound.
+    /// Rate limit per subscriber, in requests per second; 0 for no limit.
     pub subscriber_requests_per_second: u32,
-    /// Requests a second of one address without a credential; 0 for no bound.
+    /// Rate limit per unauthenticated IP address, in requests per second; 0 for no limit.
     pub address_requests_per_second: u32,
-    /// Requests a second of one channel; 0 for no bound.
+    /// Rate limit per channel, in requests per second; 0 for no limit.
     pub channel_requests_per_second: u32,
-    /// Requests a second of one person; 0 for no bound.
+    /// Rate limit per staff user, in requests per second; 0 for no limit.
     pub person_requests_per_second: u32,
-    /// Requests a second of one script's token; 0 for no bound.
+    /// Rate limit per API token, in requests per second; 0 for no limit.
     pub token_requests_per_second: u32,
-    /// Requests a second of another province; 0 for no bound.
+    /// Rate limit per province, separately for its own and for forwarded requests, in requests per second; 0 for no
+    /// limit.
     pub province_requests_per_second: u32,
 }
 
 impl DoorSettings {
-    /// A request's headers must have come within this time.
+    /// Returns [`Self::header_deadline_ms`] as a duration.
     #[must_use]
     pub const fn header_deadline(&self) -> Duration {
         Duration::from_millis(self.header_deadline_ms)
     }
 
-    /// A request must have been answered within this time.
+    /// Returns [`Self::request_deadline_ms`] as a duration.
     #[must_use]
     pub const fn request_deadline(&self) -> Duration {
         Duration::from_millis(self.request_deadline_ms)

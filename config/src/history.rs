@@ -1,4 +1,4 @@
-//! Where what is over is kept: in memory, on the disk, in the archive.
+//! Eviction of completed rows from memory, and archiving of the journal.
 
 use std::time::Duration;
 
@@ -14,19 +14,20 @@ pub(crate) const KEYS: &[Key] = &[
     number("history.archive_after_days", 1, 36_500, "days"),
 ];
 
-/// Section `[history]`: when what is over leaves memory for the disk, and when it is compressed there.
+/// Section `[history]`: eviction and archiving.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct HistorySettings {
-    /// Time for which what is over stays in memory, in ms; 0 leaves the group as it is.
+    /// Time after which completed orders, payments and stored responses are evicted from memory, in ms; at least 1000.
+    /// 0 leaves the group's policy unchanged.
     pub hot_ms: u64,
-    /// With more orders, payments or answers than this in memory, they leave after 30 s.
+    /// Number of orders, payments or stored responses in memory above which they are evicted after 30 s.
     pub hot_rows_max: u64,
-    /// Age at which files of the journal are compressed.
+    /// Age at which journal files are compressed, in days.
     pub archive_after_days: u64,
 }
 
-/// With less, a row could leave between its recall and the command that needs it; in ms.
+/// Minimum of `hot_ms`. With less, a row could be evicted between its reload and the command that needs it.
 const HOT_MIN_MS: u64 = 1_000;
 
 impl HistorySettings {
@@ -36,7 +37,7 @@ impl HistorySettings {
         Duration::from_secs(self.archive_after_days * 86_400)
     }
 
-    /// The policy that this node puts in force when it leads.
+    /// Returns the eviction policy that this node proposes as leader.
     #[must_use]
     pub fn cold_policy(&self) -> Option<ColdPolicy> {
         (self.hot_ms > 0).then(|| ColdPolicy { after_ms: self.hot_ms.max(HOT_MIN_MS), rows_max: self.hot_rows_max })

@@ -26,30 +26,31 @@ pub(crate) const KEYS: &[Key] = &[
 /// Digits of an SP's number at the ISAG.
 pub(crate) const NUMBER_DIGITS: usize = 8;
 
-/// The door for SPs that are connected through the ISAG.
+/// The Parlay X interface for SPs that connect through the ISAG.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct IsagSettings {
-    /// Must SPs prove themselves: `md5`; `none` where the ISAG has seen to it.
+    /// Authentication of SPs that connect through the ISAG: "md5" or "none".
     pub header_check: String,
-    /// Largest difference between a message's time stamp and now, before and after, in ms.
+    /// Maximum difference between a message's time stamp and the current time, in ms.
     pub time_stamp_window_ms: u64,
-    /// Messages remembered at most, so that none is taken twice; when there are more, no more are taken.
+    /// Capacity of the replay cache, in messages. While it is full, further messages are rejected.
     pub replays_max: usize,
-    /// Kind of account to debit: `virtual`, `communication` or `bank`.
+    /// Kind of account to debit: "virtual", "communication" or "bank".
     pub account_kind: String,
-    /// Time that a charge waits for the subscriber's confirmation, in ms.
+    /// Time for which a charge request waits for the subscriber's confirmation, in ms. After it, the SP gets an unknown
+    /// outcome and retries.
     pub patience_ms: u64,
-    /// Requests being worked on at most; they wait for subscribers, so it is a bound of its own.
+    /// Maximum number of concurrent requests, most of which wait for a subscriber.
     pub requests_in_flight_max: usize,
-    /// The largest message.
+    /// Maximum size of a message, in bytes.
     pub message_bytes_max: usize,
-    /// Requests for texts a second of one SP on average, at each node; 0 for no bound.
+    /// Rate limit of sendSms per SP and node, in requests per second; 0 for no limit.
     pub text_requests_per_second: u32,
 }
 
 impl IsagSettings {
-    /// Must SPs prove themselves?
+    /// Returns `true` if SPs must authenticate.
     #[must_use]
     pub fn checks_headers(&self) -> bool {
         self.header_check == "md5"
@@ -62,13 +63,13 @@ impl IsagSettings {
         kinds.into_iter().find(|kind| kind.name() == self.account_kind).unwrap_or(AccountKind::StoredValue)
     }
 
-    /// Largest difference between a message's time stamp and now.
+    /// Returns [`Self::time_stamp_window_ms`] as a duration.
     #[must_use]
     pub const fn time_stamp_window(&self) -> Duration {
         Duration::from_millis(self.time_stamp_window_ms)
     }
 
-    /// Time that a charge waits for the subscriber's confirmation.
+    /// Returns [`Self::patience_ms`] as a duration.
     #[must_use]
     pub const fn patience(&self) -> Duration {
         Duration::from_millis(self.patience_ms)
@@ -81,16 +82,16 @@ impl IsagSettings {
 pub struct IsagSpSettings {
     /// Id of the SP, as admitted here.
     pub sp_id: String,
-    /// URL for its notices; empty when they go as those of any other SP.
+    /// Webhook URL; empty for the SP's usual one.
     pub notice_url: String,
 }
 
-/// Is `text` the id of an SP?
+/// Returns `true` if `text` is an SP id.
 pub(crate) fn is_sp(text: &str) -> bool {
     text.parse::<SpId>().is_ok()
 }
 
-/// An SP has one number: else its notices would go to whichever is found first.
+/// Checks that no SP has two numbers, which would make its webhook URL ambiguous.
 pub(crate) fn check(checked: &mut Checked) {
     let numbers: Vec<String> = checked.names("isag_sps").into_iter().map(str::to_owned).collect();
     let mut seen: BTreeMap<String, String> = BTreeMap::new();

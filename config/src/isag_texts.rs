@@ -19,32 +19,32 @@ pub(crate) const KEYS: &[Key] = &[
     number("isag_texts.answer_deadline_ms", 10, 300_000, "ms"),
 ];
 
-/// Texts by way of the ISAG.
+/// SMS through the ISAG.
 #[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct IsagTextSettings {
-    /// Its interface `SendSms`; empty when texts go another way.
+    /// URL of the ISAG's Parlay X `SendSms` interface; empty if SMS are sent another way.
     pub url: String,
-    /// Our number there.
+    /// This platform's number at the ISAG: 8 digits.
     pub sp_number: String,
     /// Secret shared with the ISAG; authenticates both sides.
     pub secret: String,
-    /// The product that texts are counted under; may be empty.
+    /// Product to which the ISAG attributes the messages; may be empty.
     pub product_id: String,
-    /// Our service number: sender of texts, and recipient of inbound SMS.
+    /// Service number: the sender of outbound SMS and the recipient of inbound SMS.
     pub source: String,
-    /// XML namespaces of messages: `ctcc` (China Telecom) or `parlayx`.
+    /// XML namespaces: "ctcc" (China Telecom) or "parlayx" (ETSI).
     pub names: String,
-    /// Callback URL for delivery receipts.
+    /// Callback URL for delivery receipts and inbound SMS.
     pub notify_url: String,
-    /// A correlator that it has had is refused by it.
+    /// Whether the ISAG rejects a repeated correlator (SVC0005), as Parlay X requires.
     pub refuses_known_correlators: bool,
     /// Response timeout, in ms.
     pub answer_deadline_ms: u64,
 }
 
 impl std::fmt::Debug for IsagTextSettings {
-    /// Without the secret.
+    /// Omits the secret.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("IsagTextSettings")
             .field("url", &self.url)
@@ -62,7 +62,7 @@ impl Drop for IsagTextSettings {
 }
 
 impl IsagTextSettings {
-    /// Do texts go this way?
+    /// Returns `true` if SMS are sent through the ISAG.
     #[must_use]
     pub const fn is_used(&self) -> bool {
         !self.url.is_empty()
@@ -84,7 +84,7 @@ pub(crate) fn check(checked: &mut Checked) {
     for other in ["outbox.sms_url", "smpp.address"] {
         if is_set(checked, other) {
             let other = checked.shown(other);
-            checked.add(URL, format!("texts go one way: leave it empty, or {other}"));
+            checked.add(URL, format!("only one SMS transport may be set: clear this or {other}"));
         }
     }
     let is_number = |text: &str| text.len() == NUMBER_DIGITS && text.bytes().all(|byte| byte.is_ascii_digit());

@@ -19,33 +19,33 @@ pub(crate) const KEYS: &[Key] = &[
     Key { path: "ivr_gateways.*.key", kind: Kind::Pepper },
 ];
 
-/// Gateways at most: a request is held against the key of each.
+/// Maximum number of gateways. A request is verified against each gateway's key.
 const GATEWAYS_MAX: usize = 16;
 
-/// Letters of a gateway's name at most.
+/// Maximum length of a gateway's name, in bytes.
 pub(crate) const NAME_BYTES_MAX: usize = 32;
 
-/// Digits of the operator's number at most.
+/// Maximum number of digits in the operator's number.
 const OPERATOR_DIGITS_MAX: usize = 20;
 
-/// The door for voice menus.
+/// The IVR interface.
 #[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct IvrSettings {
-    /// What the state of a call is signed with while the gateway keeps it: 64 hex digits, one for all nodes of the
-    /// province; empty without voice menus.
+    /// Key that signs the call state which the voice gateway stores: 32 bytes as 64 hex digits, the same on all nodes
+    /// of a province; empty to disable IVR.
     pub state_key: String,
-    /// Languages of the menus: `both` asks the caller first.
+    /// Languages of the menus: "chinese", "english", or "both" to let the caller choose.
     pub languages: String,
-    /// The number that callers are put through to who want a person; empty when there is none.
+    /// Number to which callers are transferred for a human operator; empty for none.
     pub operator: String,
-    /// Tries of one entry at most.
+    /// Maximum number of attempts for one input.
     pub entry_tries_max: u8,
-    /// Timeout for keys to be pressed, in ms.
+    /// Timeout for one input, in ms.
     pub entry_timeout_ms: u64,
-    /// Longest duration of a call, in ms.
+    /// Maximum duration of a call, in ms.
     pub call_lifetime_ms: u64,
-    /// Steps of one call at most.
+    /// Maximum number of steps in a call.
     pub call_steps_max: u32,
 }
 
@@ -53,14 +53,14 @@ impl IvrSettings {
     /// The key that states of calls are signed with; `None` without voice menus.
     ///
     /// # Panics
-    /// When the settings were put together by hand with something that is no key; loaded ones are checked.
+    /// If the settings were built by hand with an invalid value. Loaded settings are always valid.
     #[must_use]
     pub fn state_key_bytes(&self) -> Option<Zeroizing<Vec<u8>>> {
         let key = || Zeroizing::new(hex::decode(&self.state_key).expect("loaded settings have a key in hex"));
         (!self.state_key.is_empty()).then(key)
     }
 
-    /// Longest duration of a call.
+    /// Returns [`Self::call_lifetime_ms`] as a duration.
     #[must_use]
     pub const fn call_lifetime(&self) -> Duration {
         Duration::from_millis(self.call_lifetime_ms)
@@ -85,7 +85,7 @@ impl Drop for IvrSettings {
     }
 }
 
-/// A gateway that brings calls.
+/// A voice gateway.
 #[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct IvrGatewaySettings {
@@ -97,7 +97,7 @@ impl IvrGatewaySettings {
     /// The key as bytes.
     ///
     /// # Panics
-    /// When the settings were put together by hand with something that is no key; loaded ones are checked.
+    /// If the settings were built by hand with an invalid value. Loaded settings are always valid.
     #[must_use]
     pub fn key_bytes(&self) -> Zeroizing<Vec<u8>> {
         Zeroizing::new(hex::decode(&self.key).expect("loaded settings have a key in hex"))
@@ -116,7 +116,7 @@ impl Drop for IvrGatewaySettings {
     }
 }
 
-/// Gateways need a key for what they keep, one key is one gateway's, and an operator has a number.
+/// Checks that gateways have a state key and distinct HMAC keys, and that the operator's number is valid.
 pub(crate) fn check(checked: &mut Checked) {
     let names: Vec<String> = checked.names("ivr_gateways").into_iter().map(str::to_owned).collect();
     if !names.is_empty() && checked.text("ivr.state_key").is_some_and(str::is_empty) {

@@ -11,7 +11,7 @@ use crate::ivr::NAME_BYTES_MAX;
 /// The highest number a replica can have.
 pub const REPLICA_NUMBER_MAX: u64 = 1_000_000;
 
-/// Addresses of one province at most.
+/// Maximum number of URLs per province.
 pub const URLS_MAX: usize = 16;
 
 /// The longest text a setting may be, in bytes.
@@ -25,7 +25,7 @@ pub(crate) struct Key {
 
 /// Type of a value.
 pub(crate) enum Kind {
-    /// A whole number, both ends inside.
+    /// An integer in an inclusive range.
     Number {
         min: u64,
         max: u64,
@@ -41,7 +41,7 @@ pub(crate) enum Kind {
     SocketAddressOrEmpty,
     /// `true` or `false`.
     YesOrNo,
-    /// The name of a header in small letters, or empty.
+    /// The name of a header in lowercase letters, or empty.
     HeaderOrEmpty,
     HostPort,
     /// `http://host:port`.
@@ -52,12 +52,12 @@ pub(crate) enum Kind {
     UrlOrEmpty,
     /// `host:port`, or empty.
     HostPortOrEmpty,
-    /// So many digits.
+    /// A string of `min` to `max` digits.
     Digits {
         min: usize,
         max: usize,
     },
-    /// So many letters, digits and blanks.
+    /// A fixed-length string of letters, digits and spaces.
     Letters {
         exactly: usize,
     },
@@ -72,7 +72,7 @@ pub(crate) enum Kind {
     OneOf(&'static [&'static str]),
     /// Any text, never shown.
     SecretText,
-    /// Anything but nothing.
+    /// A non-empty string.
     SomeText,
     AnyText,
 }
@@ -110,9 +110,9 @@ impl Name {
             Self::IsagNumber if name.len() == NUMBER_DIGITS && name.bytes().all(|byte| byte.is_ascii_digit()) => Ok(()),
             Self::IsagNumber => Err(format!("an SP is named by its number at the ISAG, {NUMBER_DIGITS} digits")),
             Self::IvrGateway if is_gateway_name(name) => Ok(()),
-            Self::IvrGateway => {
-                Err(format!("a gateway is named by 1 to {NAME_BYTES_MAX} small letters, digits and single underscores"))
-            }
+            Self::IvrGateway => Err(format!(
+                "a gateway is named by 1 to {NAME_BYTES_MAX} lowercase letters, digits and single underscores"
+            )),
         }
     }
 }
@@ -135,14 +135,14 @@ impl Kind {
                  platform"
                     .into()
             }
-            Self::Folder => "must be the path of a folder".into(),
-            Self::FolderOrEmpty => "must be the path of a folder or empty".into(),
+            Self::Folder => "must be the path of a directory".into(),
+            Self::FolderOrEmpty => "must be the path of a directory or empty".into(),
             Self::SocketAddress => "must be an IP address and a port such as \"127.0.0.1:8080\"".into(),
             Self::SocketAddressOrEmpty => {
                 "must be an IP address and a port such as \"127.0.0.1:8083\", or empty".into()
             }
             Self::YesOrNo => "must be true or false".into(),
-            Self::HeaderOrEmpty => "must be the name of a header in small letters, or empty".into(),
+            Self::HeaderOrEmpty => "must be the name of a header in lowercase letters, or empty".into(),
             Self::HostPort => "must be a host and a port such as \"10.44.0.1:8082\"".into(),
             Self::BaseUrl => "must be a URL of the form \"http://host:port\"".into(),
             Self::PeerUrls => format!(
@@ -161,13 +161,13 @@ impl Kind {
                 let words: Vec<String> = words.iter().map(|word| format!("{word:?}")).collect();
                 format!("must be {}", words.join(" or "))
             }
-            Self::SomeText => "must be a text that is not empty".into(),
-            Self::AnyText | Self::SecretText => "must be a text".into(),
+            Self::SomeText => "must be a non-empty string".into(),
+            Self::AnyText | Self::SecretText => "must be a string".into(),
         }
     }
 
     /// The value in its proper type, or `None` when it is not what it must be. Texts are taken for
-    /// numbers and lists where `lenient`: environment variables can not say it otherwise.
+    /// numbers and lists where `lenient`: environment variables cannot say it otherwise.
     pub(crate) fn read(&self, value: &Value, lenient: bool) -> Option<ValueKind> {
         match self {
             Self::Number { min, max, .. } => {
@@ -249,8 +249,7 @@ fn text_of(value: &Value) -> Option<&str> {
     }
 }
 
-/// `http://host:port`. Only the door for provinces speaks TLS, so `https` is refused here instead of failing at the
-/// first call.
+/// Returns `true` for `http://host:port`. Only calls to other provinces support TLS, so `https` is rejected at startup.
 fn is_base_url(text: &str) -> bool {
     has_origin_only(text, "http://")
 }

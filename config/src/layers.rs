@@ -110,7 +110,7 @@ fn insert(table: &mut Map<String, Value>, path: &[String], value: Value) {
     }
     let section = table.entry(first.clone()).or_insert_with(|| Value::new(None, ValueKind::Table(Map::new())));
     if !matches!(section.kind, ValueKind::Table(_)) {
-        // MPSS__A and MPSS__A__B at once: the longer one decides, the shorter can not be a value.
+        // MPSS__A and MPSS__A__B at once: the longer one decides, the shorter cannot be a value.
         *section = Value::new(None, ValueKind::Table(Map::new()));
     }
     if let ValueKind::Table(inner) = &mut section.kind {

@@ -16,9 +16,10 @@ pub(crate) const KEYS: &[Key] = &[
 #[serde(deny_unknown_fields)]
 pub struct NationSettings {
     directory: String,
-    /// Time between two announcements, in ms.
+    /// Interval between registrations with the national platform, in ms.
     pub directory_ms: u64,
-    /// `host:port` at which other provinces reach this node; empty for the usual one.
+    /// `host:port` at which other provinces reach this node; empty for the host of its Raft address with the port of
+    /// `listen.peer`.
     pub peer_address: String,
 }
 

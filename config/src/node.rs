@@ -32,25 +32,25 @@ pub struct NodeSettings {
     pub province: String,
     /// Number of this replica inside its province; never used again after its disk is lost.
     pub number: u64,
-    /// Folder for log, snapshots and history.
+    /// Directory for the log, snapshots and journal.
     pub data_dir: PathBuf,
 }
 
-/// The node's doors.
+/// Listen addresses.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ListenSettings {
-    /// Callers: `/v1`, health, metrics.
+    /// Listener for subscribers and channels; in development mode, for all callers. Port 0 selects a free port.
     pub public: SocketAddr,
-    /// Other provinces: `/peer/v1`.
+    /// Listener for other provinces: `/peer/v1`.
     pub peer: SocketAddr,
-    /// The province's own replicas.
+    /// Listener for this province's replicas.
     pub raft: SocketAddr,
-    /// SPs and other partners.
+    /// Listener for SPs and partners: the ISAG, the bank, the UPP, the SMSC, voice gateways and ticket gates.
     pub sp: SocketAddr,
-    /// Staff and their scripts.
+    /// Listener for staff users and their scripts.
     pub operator: SocketAddr,
-    /// Monitoring.
+    /// Listener for Prometheus and load balancers. On loopback it needs neither TLS nor a token.
     pub metrics: SocketAddr,
 }
 
@@ -76,8 +76,7 @@ impl NodeSettings {
     /// The node's province.
     ///
     /// # Panics
-    /// When the settings were put together by hand with something that is no province; loaded ones are
-    /// checked.
+    /// If the settings were built by hand with an invalid value. Loaded settings are always valid.
     #[must_use]
     pub fn province_id(&self) -> ProvinceId {
         self.province.parse().expect("loaded settings name a province")

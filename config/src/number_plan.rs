@@ -15,10 +15,10 @@ pub(crate) const KEYS: &[Key] = &[
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NumberPlanSettings {
-    /// A CSV file; empty for the one the program carries.
+    /// CSV file with the number plan to activate if the state has none; empty for the built-in national plan.
     pub file: String,
-    /// A CSV file of numbers ported to another operator; empty for none.
+    /// CSV file (msisdn,operator,from) of ported numbers to activate with it; empty for none.
     pub portability_file: String,
-    /// Its epoch.
+    /// Epoch of that plan. Each later plan needs a higher one.
     pub epoch: u64,
 }

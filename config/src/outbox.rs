@@ -1,4 +1,4 @@
-//! Outbox: delivery of notices to SPs and of SMS to subscribers.
+//! Outbox: delivery of webhooks to SPs and of SMS to subscribers.
 
 use std::time::Duration;
 
@@ -18,28 +18,30 @@ pub(crate) const KEYS: &[Key] = &[
     number("outbox.pause_max_ms", 1, 3_600_000, "ms"),
 ];
 
-/// Telling SPs and subscribers.
+/// Delivery of webhooks and SMS.
 #[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct OutboxSettings {
-    /// Where texts are sent: `http://host:port/…`; empty keeps them in the outbox, or has them go by SMPP.
+    /// URL of the HTTP SMS gateway. If it is empty and no other SMS transport is configured, messages stay in the
+    /// outbox.
     pub sms_url: String,
-    /// What the SMS centre signs with that brings what subscribers send: 64 hex digits; empty when it may bring nothing.
+    /// HMAC key with which the gateway signs inbound SMS: 32 bytes as 64 hex digits; empty to reject inbound SMS over
+    /// HTTP.
     pub sms_door_key: String,
-    /// Texts in one request at most.
+    /// Maximum number of SMS per request.
     pub sms_batch_max: usize,
-    /// Notices in one request to an SP at most.
+    /// Maximum number of webhook events per request to an SP.
     pub notice_batch_max: usize,
     /// Timeout of a request to an SP or the SMS gateway, in ms.
     pub request_deadline_ms: u64,
-    /// Pause before a request is tried again; doubles up to the longest.
+    /// Initial retry backoff, in ms; it doubles with each attempt.
     pub pause_min_ms: u64,
-    /// Longest pause.
+    /// Maximum retry backoff, in ms.
     pub pause_max_ms: u64,
 }
 
 impl std::fmt::Debug for OutboxSettings {
-    /// Without the key.
+    /// Omits the key.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("OutboxSettings")
             .field("sms_url", &self.sms_url)
@@ -55,29 +57,29 @@ impl Drop for OutboxSettings {
 }
 
 impl OutboxSettings {
-    /// The key of the SMS centre's door as bytes; `None` when it may bring nothing.
+    /// Returns the HMAC key of inbound SMS, if it is set.
     ///
     /// # Panics
-    /// When the settings were put together by hand with something that is no key; loaded ones are checked.
+    /// If the settings were built by hand with an invalid value. Loaded settings are always valid.
     #[must_use]
     pub fn sms_door_key_bytes(&self) -> Option<Zeroizing<Vec<u8>>> {
         let key = || Zeroizing::new(hex::decode(&self.sms_door_key).expect("loaded settings have a key in hex"));
         (!self.sms_door_key.is_empty()).then(key)
     }
 
-    /// Timeout of a request to an SP or the SMS gateway.
+    /// Returns [`Self::request_deadline_ms`] as a duration.
     #[must_use]
     pub const fn request_deadline(&self) -> Duration {
         Duration::from_millis(self.request_deadline_ms)
     }
 
-    /// Pause before a request is tried again.
+    /// Returns [`Self::pause_min_ms`] as a duration.
     #[must_use]
     pub const fn pause_min(&self) -> Duration {
         Duration::from_millis(self.pause_min_ms)
     }
 
-    /// Longest pause.
+    /// Returns [`Self::pause_max_ms`] as a duration.
     #[must_use]
     pub const fn pause_max(&self) -> Duration {
         Duration::from_millis(self.pause_max_ms)

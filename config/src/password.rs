@@ -28,8 +28,7 @@ impl PasswordSettings {
     /// The peppers as bytes, ascending by version; the last is used for new passwords.
     ///
     /// # Panics
-    /// When the settings were put together by hand with something that is no version or no pepper;
-    /// loaded ones are checked.
+    /// If the settings were built by hand with an invalid value. Loaded settings are always valid.
     #[must_use]
     pub fn pepper_keys(&self) -> Vec<(u16, Zeroizing<Vec<u8>>)> {
         let mut keys: Vec<_> = self

@@ -15,7 +15,7 @@ pub(crate) const KEYS: &[Key] = &[
     Key { path: "portal.address_header", kind: Kind::HeaderOrEmpty },
     number("portal.idle_ms", 10_000, 86_400_000, "ms"),
     number("portal.session_ms", 10_000, 604_800_000, "ms"),
-    number("portal.address_requests_per_second", 0, 1_000_000, "requests a second (0 for no bound)"),
+    number("portal.address_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
     number("portal.requests_in_flight_max", 1, 100_000, "requests"),
     number("portal.form_bytes_max", 1_024, 1_048_576, "bytes"),
     number("portal.address_wrong_max", 1, 100_000, "attempts"),
@@ -27,27 +27,28 @@ pub(crate) const KEYS: &[Key] = &[
 #[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PortalSettings {
-    /// Listen address of the portals; empty without them.
+    /// Listener of the subscriber portal; empty to disable it. The staff pages are on `listen.operator`.
     pub listen: String,
-    /// Session encryption key: 64 hex digits, the same on all nodes of a province.
+    /// Key that encrypts sessions: 32 bytes as 64 hex digits, the same on all nodes of a province. Replacing it ends
+    /// all sessions.
     pub session_key: String,
-    /// The header by which a proxy says who has asked; empty when nobody stands between.
+    /// Header in which a reverse proxy sends the client's IP address; empty without a proxy.
     pub address_header: String,
-    /// A session nobody uses ends after this time.
+    /// Idle timeout of a session, in ms.
     pub idle_ms: u64,
-    /// A session ends after this time, used or not.
+    /// Maximum lifetime of a session, in ms.
     pub session_ms: u64,
-    /// Requests a second from one address on average; 0 for no bound.
+    /// Rate limit per IP address, in requests per second; 0 for no limit.
     pub address_requests_per_second: u32,
-    /// Requests being worked on at most.
+    /// Maximum number of concurrent requests.
     pub requests_in_flight_max: usize,
-    /// The largest form.
+    /// Maximum size of a form, in bytes.
     pub form_bytes_max: usize,
-    /// Wrong passwords from one address that lock it.
+    /// Number of failed sign-ins that lock an IP address out of this node.
     pub address_wrong_max: u32,
-    /// Lockout time of an address, and memory of wrong passwords, in ms.
+    /// Duration of a lockout, and the period over which failures are counted, in ms.
     pub lock_ms: u64,
-    /// Long passwords being compared at once.
+    /// Maximum number of staff passwords that are hashed concurrently; each takes about 20 MB and tens of ms.
     pub hashes_at_once_max: usize,
 }
 
@@ -55,7 +56,7 @@ impl PortalSettings {
     /// Listen address of the portals; `None` without them.
     ///
     /// # Panics
-    /// When the settings were put together by hand with something that is no address; loaded ones are checked.
+    /// If the settings were built by hand with an invalid value. Loaded settings are always valid.
     #[must_use]
     pub fn address(&self) -> Option<SocketAddr> {
         let address = || self.listen.parse().expect("loaded settings have an address");
@@ -72,7 +73,7 @@ impl PortalSettings {
         (!self.session_key.is_empty()).then(key)
     }
 
-    /// A session nobody uses ends after this time.
+    /// Returns [`Self::idle_ms`] as a duration.
     #[must_use]
     pub const fn idle(&self) -> Duration {
         Duration::from_millis(self.idle_ms)

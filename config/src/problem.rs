@@ -7,7 +7,7 @@ use std::path::PathBuf;
 /// An invalid configuration.
 #[derive(Debug, thiserror::Error)]
 pub enum SettingsError {
-    /// The settings file can not be read.
+    /// The settings file cannot be read.
     #[error("the settings file {} cannot be read", path.display())]
     Unreadable {
         /// The file.

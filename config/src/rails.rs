@@ -36,52 +36,54 @@ pub(crate) const KEYS: &[Key] = &[
 #[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RailSettings {
-    /// The ISMP: `http://host:port`; empty without one.
+    /// Base URL of the ISMP (Integrated Service Management Platform), which holds phone bills. If it is empty,
+    /// phone-bill accounts cannot be opened.
     pub ismp_url: String,
-    /// The bank: `host:port`; empty without one.
+    /// `host:port` of the bank's front-end or the card switch; empty for none.
     pub bank_address: String,
-    /// Our acquiring institution code: field 32.
+    /// Acquiring institution code (field 32).
     pub bank_institution: String,
-    /// Destination in the switch's header; with `bank_header = "unionpay"` only.
+    /// Destination in the switch's header.
     pub bank_destination: String,
-    /// Field 41.
+    /// Terminal id (field 41).
     pub bank_terminal: String,
-    /// Field 42.
+    /// Merchant id (field 42).
     pub bank_merchant: String,
-    /// Field 18.
+    /// Merchant category code (field 18).
     pub bank_merchant_category: String,
-    /// Encoding of the length prefix.
+    /// Encoding of the length prefix: "ascii" (4 digits), "binary" (2 bytes) or "packed" (4 BCD digits).
     pub bank_length: String,
-    /// Bytes that the length counts.
+    /// Whether the length counts the "rest" of the message or the "whole".
     pub bank_length_counts: String,
-    /// Header between the length and the message.
+    /// Header after the length: "none", or "unionpay" (46 bytes).
     pub bank_header: String,
-    /// Encoding of fields.
+    /// Encoding of fields: "host" (ASCII digits, raw bytes), "packed" (two digits per byte) or "text" (all ASCII).
     pub bank_coding: String,
-    /// MAC algorithm.
+    /// MAC algorithm: "none", "x9_9", "x9_19", "ecb_des", "ecb_triple_des" or "ecb_sm4".
     pub bank_mac: String,
-    /// Over what.
+    /// Input of the MAC: all preceding "bytes", or the "fields" that the switch selects.
     pub bank_mac_over: String,
-    /// MAC key in hex; empty without one.
+    /// MAC key: 16 hex digits for single DES, otherwise 32; empty without a MAC.
     pub bank_mac_key: String,
-    /// HMAC key of the bank's own requests, in hex; empty when it may send none.
+    /// HMAC key of the bank's HTTP requests (bindings, top-ups, freezes): 32 bytes as 64 hex digits; empty to reject
+    /// them.
     pub bank_door_key: String,
-    /// Webhook URL of the bank for status changes of bindings; empty when it polls.
+    /// The bank's webhook URL for binding requests and their status; empty if the bank polls.
     pub bank_notice_url: String,
-    /// Messages that may wait for their answers at once.
+    /// Maximum number of messages that await a response.
     pub bank_in_flight_max: usize,
     /// Connect timeout, in ms.
     pub bank_connect_deadline_ms: u64,
-    /// A line that is idle for so long is tested.
+    /// Idle time after which an echo test is sent, in ms.
     pub bank_line_test_ms: u64,
-    /// Pause before connecting again; doubles up to the longest.
+    /// Initial reconnect backoff, in ms; it doubles with each attempt.
     pub bank_reconnect_min_ms: u64,
-    /// Longest pause.
+    /// Maximum reconnect backoff, in ms.
     pub bank_reconnect_max_ms: u64,
 }
 
 impl RailSettings {
-    /// The defaults, for whoever speaks with a bank without being a node.
+    /// Returns the defaults, for tools that connect to a bank without a node.
     ///
     /// # Panics
     /// Never: the defaults are part of the program.
@@ -98,7 +100,7 @@ impl RailSettings {
 }
 
 impl std::fmt::Debug for RailSettings {
-    /// Without the key.
+    /// Omits the key.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("RailSettings")
             .field("ismp_url", &self.ismp_url)
@@ -115,8 +117,7 @@ const BANK_IDENTITY: [(&str, &str); 3] = [
     ("rails.bank_merchant", "898110048140001"),
 ];
 
-/// A MAC needs the key of its length, and a bank needs to know who asks: what one institution sends is
-/// told apart by its own numbers only.
+/// Checks the length of the MAC key, and that the province has its own identity at the bank.
 pub(crate) fn check(checked: &mut Checked) {
     let has_bank = checked.text("rails.bank_address").is_some_and(|address| !address.is_empty());
     for (key, example) in BANK_IDENTITY {

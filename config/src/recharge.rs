@@ -11,14 +11,14 @@ pub(crate) const KEYS: &[Key] = &[Key { path: "recharge.url", kind: Kind::UrlOrE
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RechargeSettings {
-    /// `http://host:port`; empty without one.
+    /// Base URL of the platform that verifies and redeems recharge cards; empty to disable top-ups by card.
     pub url: String,
 }
 
-/// Without the key of the vault the PIN of a card can not be kept until the platform is asked.
+/// Checks that `vault.key` is set, which encrypts a PIN until it is sent to the platform.
 pub(crate) fn check(checked: &mut Checked) {
     let has_platform = checked.text("recharge.url").is_some_and(|url| !url.is_empty());
     if has_platform && checked.text("vault.key") == Some("") {
-        checked.add("recharge.url", "needs vault.key, which PINs are sealed with".to_owned());
+        checked.add("recharge.url", "needs vault.key, which encrypts PINs".to_owned());
     }
 }

@@ -1,11 +1,10 @@
-//! Cross-checks between settings. A relation is only looked at when all of its values are right in themselves, so that
-//! one mistake is told once.
+//! Cross-checks between settings. A relation is checked only if its values are valid, so each mistake is reported once.
 
 use std::collections::BTreeMap;
 
 use crate::check::Checked;
 
-/// Replicas that found a group at most: more only cost time for each write.
+/// Maximum number of initial members. More replicas only slow down writes.
 pub(crate) const FOUNDERS_MAX: usize = 9;
 
 pub(crate) fn check(checked: &mut Checked) {
@@ -52,7 +51,7 @@ fn deadlines(checked: &mut Checked) {
     at_most(checked, "dispatch.pause_min_ms", "dispatch.pause_max_ms");
     at_most(checked, "outbox.pause_min_ms", "outbox.pause_max_ms");
     at_most(checked, "door.header_deadline_ms", "door.request_deadline_ms");
-    // Whoever waits longest must still be able to answer: the log and the home province give up first.
+    // The inner timeouts must expire first, so that the request still gets a response.
     less(checked, "replication.propose_deadline_ms", "door.request_deadline_ms");
     less(checked, "dispatch.payment_deadline_ms", "door.request_deadline_ms");
 }
@@ -81,7 +80,7 @@ fn founders(checked: &mut Checked) {
         && !names.contains(&number.to_string())
     {
         let expected = format!(
-            "must be one of the founders ({}); a replica that is added to a group later has no founders at all",
+            "must be one of the initial members ({}); a replica that joins an existing group must not list initial members",
             names.join(", ")
         );
         checked.add("node.number", expected);
@@ -93,10 +92,10 @@ fn founders(checked: &mut Checked) {
     {
         let name = name.clone();
         let address = checked.shown("listen.raft");
-        checked.add("node.number", format!("must be {name}: {address} is the address of founder {name}"));
+        checked.add("node.number", format!("must be {name}: {address} is the address of initial member {name}"));
     }
     if let Some(extra) = names.get(FOUNDERS_MAX) {
-        let expected = format!("must not be there: a group is founded by {FOUNDERS_MAX} replicas at most");
+        let expected = format!("exceeds the limit: a group starts with {FOUNDERS_MAX} replicas at most");
         checked.add(&format!("founders.{extra}.raft_address"), expected);
     }
     for setting in ["raft_address", "public_url"] {

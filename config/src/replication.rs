@@ -27,58 +27,58 @@ pub(crate) const KEYS: &[Key] = &[
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ReplicationSettings {
-    /// Time between heartbeats.
+    /// Interval between the leader's heartbeats, in ms; less than half of `election_min_ms`.
     pub heartbeat_ms: u64,
-    /// Shortest time without a leader before an election.
+    /// Minimum election timeout, in ms.
     pub election_min_ms: u64,
-    /// Longest.
+    /// Maximum election timeout, in ms.
     pub election_max_ms: u64,
-    /// Commands in one log entry at most.
+    /// Maximum number of commands per log entry.
     pub batch_commands_max: usize,
-    /// Log entries under way at most.
+    /// Maximum number of uncommitted log entries.
     pub entries_in_flight_max: usize,
-    /// Commands waiting at most.
+    /// Maximum number of queued commands; further requests get 503 immediately.
     pub queue_commands_max: usize,
-    /// Timeout for a command to be committed, in ms.
+    /// Timeout for a command to be committed, in ms. After it, the outcome is unknown.
     pub propose_deadline_ms: u64,
-    /// Log segment size.
+    /// Size of a log segment, in bytes.
     pub segment_bytes: u64,
-    /// Snapshot after this much log,
+    /// Log growth that triggers a snapshot, in bytes.
     pub snapshot_log_bytes: u64,
-    /// or after this time.
+    /// Maximum interval between snapshots while entries are applied, in ms.
     pub snapshot_interval_ms: u64,
-    /// Digests are compared every so many entries.
+    /// Number of log entries between comparisons of the replicas' state digests.
     pub digest_interval_entries: u64,
-    /// The newest state version this node executes; the program's newest where no setting holds it back.
+    /// The newest state version that this node supports; by default that of this release.
     pub state_version_max: u16,
 }
 
 impl ReplicationSettings {
-    /// Time between heartbeats.
+    /// Returns [`Self::heartbeat_ms`] as a duration.
     #[must_use]
     pub const fn heartbeat(&self) -> Duration {
         Duration::from_millis(self.heartbeat_ms)
     }
 
-    /// Shortest time without a leader before an election.
+    /// Returns [`Self::election_min_ms`] as a duration.
     #[must_use]
     pub const fn election_min(&self) -> Duration {
         Duration::from_millis(self.election_min_ms)
     }
 
-    /// Longest time without a leader before an election.
+    /// Returns [`Self::election_max_ms`] as a duration.
     #[must_use]
     pub const fn election_max(&self) -> Duration {
         Duration::from_millis(self.election_max_ms)
     }
 
-    /// Timeout for a command to be committed.
+    /// Returns [`Self::propose_deadline_ms`] as a duration.
     #[must_use]
     pub const fn propose_deadline(&self) -> Duration {
         Duration::from_millis(self.propose_deadline_ms)
     }
 
-    /// Longest time between snapshots when anything was applied.
+    /// Returns [`Self::snapshot_interval_ms`] as a duration.
     #[must_use]
     pub const fn snapshot_interval(&self) -> Duration {
         Duration::from_millis(self.snapshot_interval_ms)

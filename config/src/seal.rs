@@ -13,14 +13,14 @@ pub(crate) const KEYS: &[Key] = &[
     Key { path: "seal.give_out", kind: Kind::Number { min: 0, max: 65_535, unit: "" } },
 ];
 
-/// Sealing of payment passwords.
+/// Encryption of payment passwords between provinces.
 #[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SealSettings {
     /// Key version → 64 hex digits.
     #[serde(default)]
     pub keys: BTreeMap<String, String>,
-    /// The version that other provinces are given; 0 for the highest.
+    /// Version whose public key is published to other provinces; 0 selects the highest.
     pub give_out: u16,
 }
 
@@ -34,8 +34,7 @@ impl SealSettings {
     /// The secrets as bytes, by version.
     ///
     /// # Panics
-    /// When the settings were put together by hand with something that is no version or no key; loaded ones are
-    /// checked.
+    /// If the settings were built by hand with an invalid value. Loaded settings are always valid.
     #[must_use]
     pub fn secrets(&self) -> BTreeMap<u16, Zeroizing<Vec<u8>>> {
         let secrets = self.keys.iter().map(|(version, digits)| {

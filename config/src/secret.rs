@@ -1,5 +1,4 @@
-//! Sections that hold one key: what PINs of cards are sealed with, what tickets are signed with. A key is in
-//! memory only and never printed.
+//! Sections that hold one key: the card vault and tickets. Keys are never printed.
 
 use serde::Deserialize;
 use zeroize::Zeroizing;
@@ -22,7 +21,7 @@ impl SecretSettings {
     /// The key as bytes; `None` without the service it is for.
     ///
     /// # Panics
-    /// When the settings were put together by hand with something that is no key; loaded ones are checked.
+    /// If the settings were built by hand with an invalid value. Loaded settings are always valid.
     #[must_use]
     pub fn key_bytes(&self) -> Option<Zeroizing<Vec<u8>>> {
         let key = || Zeroizing::new(hex::decode(&self.key).expect("loaded settings have a key in hex"));

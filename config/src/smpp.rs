@@ -32,60 +32,61 @@ pub(crate) const KEYS: &[Key] = &[
     number("smpp.receipt_overdue_ms", 100, 2_592_000_000, "ms"),
 ];
 
-/// The SMS centre, when it speaks SMPP 3.4.
+/// The SMPP connection to the SMSC.
 #[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SmppSettings {
-    /// The centre: `host:port`; empty without one.
+    /// `host:port` of the SMSC (SMPP 3.4); empty if SMS are sent another way. Only the leader connects.
     pub address: String,
-    /// Our `system_id` at the centre.
+    /// The `system_id` for binding.
     pub system_id: String,
-    /// Our SMPP password; up to 8 characters.
+    /// The password for binding: up to 8 ASCII characters.
     pub password: String,
-    /// Our `system_type`, as agreed; may be empty.
+    /// The `system_type` for binding; may be empty.
     pub system_type: String,
-    /// The `service_type` of every message, as agreed; may be empty.
+    /// The `service_type` of every message; may be empty.
     pub service_type: String,
-    /// Our service number: sender of texts, and recipient of inbound SMS.
+    /// Service number: the sender of outbound SMS and the recipient of inbound SMS.
     pub source: String,
-    /// Digits added to it, other ones for each message, so that one can be taken back alone.
+    /// Number of digits (0 to 2) appended to the service number.
     pub source_extension_digits: u8,
-    /// Type of number of our own numbers.
+    /// Type of number of the service number.
     pub source_ton: u8,
-    /// Numbering plan of our own numbers.
+    /// Numbering plan indicator of the service number.
     pub source_npi: u8,
     /// Type of number of subscribers' numbers.
     pub destination_ton: u8,
-    /// Numbering plan of subscribers' numbers.
+    /// Numbering plan indicator of subscribers' numbers.
     pub destination_npi: u8,
-    /// Prefix of subscribers' numbers, such as `86`.
+    /// Prefix of subscribers' numbers: "", "86" or "+86".
     pub destination_prefix: String,
-    /// Alphabet of texts that are not Chinese: `gsm` or `ucs2`.
+    /// Encoding of messages without Chinese characters: "gsm" (if the SMSC's default alphabet is GSM 03.38) or "ucs2".
     pub alphabet: String,
-    /// PDUs that wait for their answers at once.
+    /// Maximum number of PDUs that await a response.
     pub window: usize,
-    /// For how long the centre tries to deliver a message, in s; 0 leaves it to the centre.
+    /// Validity period of a message, in s; 0 for the SMSC's default.
     pub validity_s: u64,
     /// Response timeout, in ms.
     pub answer_deadline_ms: u64,
-    /// Timeout for connecting and for binding, each, in ms.
+    /// Timeout for connecting, and again for binding, in ms.
     pub connect_deadline_ms: u64,
-    /// Idle time after which the line is tested.
+    /// Idle time after which `enquire_link` is sent, in ms.
     pub enquire_link_ms: u64,
-    /// Pause before connecting again; doubles up to the longest.
+    /// Initial reconnect backoff, in ms; it doubles with each attempt.
     pub reconnect_min_ms: u64,
-    /// Longest pause.
+    /// Maximum reconnect backoff, in ms.
     pub reconnect_max_ms: u64,
-    /// Time to wait for the delivery receipt of an unanswered submission, in ms.
+    /// Time to wait for the receipt of a message whose response was lost, in ms.
     pub receipt_wait_ms: u64,
-    /// After so long an unanswered message is given up as unknown.
+    /// Time after which the outcome of such a message is recorded as unknown, in ms.
     pub give_up_ms: u64,
-    /// The centre is asked about a message that it took so long ago without a receipt.
+    /// Age at which the SMSC is queried about an accepted message without a receipt, in ms; longer than the validity
+    /// period.
     pub receipt_overdue_ms: u64,
 }
 
 impl std::fmt::Debug for SmppSettings {
-    /// Without the password.
+    /// Omits the password.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("SmppSettings")
             .field("address", &self.address)
@@ -114,7 +115,7 @@ pub(crate) fn check(checked: &mut Checked) {
     let speaks = checked.text("smpp.address").is_some_and(|address| !address.is_empty());
     if speaks && checked.text("outbox.sms_url").is_some_and(|url| !url.is_empty()) {
         let other = checked.shown("outbox.sms_url");
-        checked.add("smpp.address", format!("texts go one way: leave it empty, or {other}"));
+        checked.add("smpp.address", format!("only one SMS transport may be set: clear this or {other}"));
     }
     for (key, letters_max, needed) in
         [("smpp.system_id", 15, true), ("smpp.system_type", 12, false), ("smpp.service_type", 5, false)]

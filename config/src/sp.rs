@@ -11,39 +11,41 @@ pub(crate) const KEYS: &[Key] = &[
     Key { path: "sp.notice_algorithm", kind: Kind::OneOf(&["ed25519", "sm2-sm3"]) },
     Key { path: "sp.published_key", kind: Kind::LongKeyOrEmpty },
     Key { path: "sp.target_scheme", kind: Kind::OneOf(&["http", "https"]) },
-    number("sp.requests_per_second", 0, 1_000_000, "requests a second (0 for no bound)"),
+    number("sp.requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
     number("sp.nonces_max", 1_000, 100_000_000, "signatures"),
 ];
 
-/// SPs that speak HTTP with us directly.
+/// The direct HTTP interface for SPs.
 #[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SpSettings {
-    /// Signing key of notices: 64 hex digits; empty when they are not signed.
+    /// Private key that signs webhooks (RFC 9421): 32 bytes as 64 hex digits, the same on all nodes of a province;
+    /// empty for unsigned webhooks. `GET /v1/keys` returns the public key.
     pub notice_key: String,
-    /// Signature algorithm: `ed25519` or `sm2-sm3`.
+    /// Signature algorithm of webhooks: "ed25519" or "sm2-sm3".
     pub notice_algorithm: String,
-    /// Another key whose public key is shown: the next one, or the last; empty without one.
+    /// A second key whose public key is published but which signs nothing; may be empty.
     pub published_key: String,
-    /// The scheme that SPs sign in `@target-uri`.
+    /// Scheme that SPs sign in `@target-uri`.
     pub target_scheme: String,
-    /// Requests a second of one SP on average; 0 for no bound.
+    /// Rate limit per SP and node, in requests per second; 0 for no limit.
     pub requests_per_second: u32,
-    /// Signatures that are remembered at most.
+    /// Capacity of the replay cache, in signatures; each is kept for at most ten minutes. While it is full, signed
+    /// requests are rate-limited.
     pub nonces_max: usize,
 }
 
 impl SpSettings {
-    /// Signing key of notices; `None` when they are not signed.
+    /// Returns the signing key of webhooks, if it is set.
     ///
     /// # Panics
-    /// When the settings were put together by hand with something that is no key; loaded ones are checked.
+    /// If the settings were built by hand with an invalid value. Loaded settings are always valid.
     #[must_use]
     pub fn notice_key_bytes(&self) -> Option<Zeroizing<Vec<u8>>> {
         bytes(&self.notice_key)
     }
 
-    /// The key that is shown beside it.
+    /// Returns the second published key, if it is set.
     ///
     /// # Panics
     /// As [`SpSettings::notice_key_bytes`].
@@ -59,7 +61,7 @@ fn bytes(key: &str) -> Option<Zeroizing<Vec<u8>>> {
 }
 
 impl std::fmt::Debug for SpSettings {
-    /// Without the keys.
+    /// Omits the keys.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("SpSettings")
             .field("notice_key", &!self.notice_key.is_empty())
@@ -78,7 +80,7 @@ impl Drop for SpSettings {
     }
 }
 
-/// A key of which nothing is known but that it is shown would look like the one in use.
+/// Checks that a second key is published only beside a signing key, for which SPs would otherwise mistake it.
 pub(crate) fn check(checked: &mut Checked) {
     let has_other = checked.text("sp.published_key").is_some_and(|key| !key.is_empty());
     if has_other && checked.text("sp.notice_key") == Some("") {

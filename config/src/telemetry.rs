@@ -9,12 +9,12 @@ pub(crate) const KEYS: &[Key] = &[
     Key { path: "telemetry.format", kind: Kind::OneOf(&["text", "json"]) },
 ];
 
-/// Logs.
+/// Logging.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TelemetrySettings {
-    /// A filter such as `info,mpss_cluster=debug`.
+    /// Log filter: a level (error, warn, info, debug, trace), or levels by module such as "info,mpss_cluster=debug".
     pub log: String,
-    /// `text` or `json`.
+    /// Log format: "text" or "json".
     pub format: String,
 }

@@ -17,7 +17,7 @@ pub struct TlsSettings {
 }
 
 impl TlsSettings {
-    /// Folder of key and answer; `None` without TLS.
+    /// Returns the directory of the key and certificate chain; `None` without TLS.
     #[must_use]
     pub fn dir(&self) -> Option<&Path> {
         (!self.dir.is_empty()).then(|| Path::new(&self.dir))

@@ -1,4 +1,4 @@
-//! The UPP (unified payment platform, 统一支付平台): what it signs with, and where it is notified.
+//! Connection to the UPP (unified payment platform, 统一支付平台).
 
 use serde::Deserialize;
 use zeroize::Zeroizing;
@@ -17,18 +17,20 @@ pub(crate) const KEYS: &[Key] = &[
 #[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct UppSettings {
-    /// What requests of the UPP and what it is told are signed with: 64 hex digits; empty when it may ask nothing.
+    /// HMAC key of requests from and to the UPP (unified payment platform, 统一支付平台): 32 bytes as 64 hex digits; empty to
+    /// reject its requests. It is the same in all provinces and at the national platform, because requests are
+    /// forwarded unchanged.
     pub door_key: String,
-    /// Webhook URL of the UPP for results of pending payments; empty when it polls.
+    /// The UPP's webhook URL for the results of pending payments; empty if it polls.
     pub notice_url: String,
-    /// Where the UPP is asked about virtual accounts that it keeps: `http://host:port`; empty when it keeps none.
+    /// Base URL of the UPP's virtual accounts; empty if it holds none.
     pub account_url: String,
-    /// Holder of virtual accounts that are opened from now on: `here` or `upp`.
+    /// Holder of newly opened virtual accounts: "here" or "upp". Existing accounts do not move.
     pub virtual_accounts: String,
 }
 
 impl UppSettings {
-    /// Are virtual accounts that are opened from now on kept by the UPP?
+    /// Returns `true` if the UPP holds newly opened virtual accounts.
     #[must_use]
     pub fn keeps_virtual_accounts(&self) -> bool {
         self.virtual_accounts == "upp"
@@ -37,7 +39,7 @@ impl UppSettings {
     /// The key as bytes; `None` without one.
     ///
     /// # Panics
-    /// When the settings were put together by hand with something that is no key; loaded ones are checked.
+    /// If the settings were built by hand with an invalid value. Loaded settings are always valid.
     #[must_use]
     pub fn door_key_bytes(&self) -> Option<Zeroizing<Vec<u8>>> {
         let key = || Zeroizing::new(hex::decode(&self.door_key).expect("loaded settings have a key in hex"));
@@ -46,7 +48,7 @@ impl UppSettings {
 }
 
 impl std::fmt::Debug for UppSettings {
-    /// Without the key.
+    /// Omits the key.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("UppSettings")
             .field("notice_url", &self.notice_url)
@@ -62,17 +64,17 @@ impl Drop for UppSettings {
     }
 }
 
-/// A notice that is not signed could be anybody's.
+/// Checks that the key is set if a URL is, because unsigned requests could be forged.
 pub(crate) fn check(checked: &mut Checked) {
     let is_told = checked.text("upp.notice_url").is_some_and(|url| !url.is_empty());
     if is_told && checked.text("upp.door_key") == Some("") {
-        checked.add("upp.notice_url", "needs upp.door_key, which notices are signed with".to_owned());
+        checked.add("upp.notice_url", "needs upp.door_key, which signs webhooks".to_owned());
     }
     let is_asked = checked.text("upp.account_url").is_some_and(|url| !url.is_empty());
     if is_asked && checked.text("upp.door_key") == Some("") {
         checked.add("upp.account_url", "needs upp.door_key, which requests are signed with".to_owned());
     }
     if checked.text("upp.virtual_accounts") == Some("upp") && checked.text("upp.account_url") == Some("") {
-        checked.add("upp.virtual_accounts", "needs upp.account_url, where the UPP is asked about them".to_owned());
+        checked.add("upp.virtual_accounts", "needs upp.account_url".to_owned());
     }
 }

@@ -34,7 +34,7 @@ fn what_is_required_is_asked_for() {
     assert_eq!(
         error.to_string(),
         "Invalid configuration: 4 errors
-  node.data_dir is not set: must be the path of a folder; set it in the settings file or as MPSS__NODE__DATA_DIR
+  node.data_dir is not set: must be the path of a directory; set it in the settings file or as MPSS__NODE__DATA_DIR
   node.number is not set: must be a whole number from 1 to 1000000; set it in the settings file or as MPSS__NODE__NUMBER
   node.province is not set: must be a two-digit GB/T 2260 province code in quotes such as \"44\", or \"00\" for the \
          national platform; set it in the settings file or as MPSS__NODE__PROVINCE
@@ -67,7 +67,7 @@ fn numbers_have_bounds_and_units() {
             "door",
             "subscriber_requests_per_second",
             "1000001",
-            "must be a whole number from 0 to 1000000 requests a second (0 for no bound)",
+            "must be a whole number from 0 to 1000000 requests per second (0 for no limit)",
         ),
         ("dispatch", "try_deadline_ms", "9", "must be a whole number from 10 to 60000 ms"),
         ("dispatch", "payment_deadline_ms", "300001", "must be a whole number from 10 to 300000 ms"),
@@ -117,7 +117,7 @@ fn values_of_another_kind_are_told_by_their_key() {
         );
     }
     wrong("telemetry", "format", "1", "must be \"text\" or \"json\"");
-    wrong("number_plan", "file", "1", "must be a text");
+    wrong("number_plan", "file", "1", "must be a string");
 }
 
 #[test]
@@ -147,7 +147,7 @@ fn who_the_node_is() {
     wrong_variable(
         "MPSS__NODE__DATA_DIR",
         "",
-        "node.data_dir = \"\" (environment variable MPSS__NODE__DATA_DIR): must be the path of a folder",
+        "node.data_dir = \"\" (environment variable MPSS__NODE__DATA_DIR): must be the path of a directory",
     );
 }
 
@@ -186,8 +186,10 @@ public_url = \"http://10.44.0.2:8080\"
 fn who_founds_the_group() {
     assert_eq!(
         told(FOUNDERS, &[("MPSS__NODE__NUMBER", "3")]),
-        ["node.number = 3 (environment variable MPSS__NODE__NUMBER): must be one of the founders (1, 2); a replica \
-          that is added to a group later has no founders at all"]
+        [
+            "node.number = 3 (environment variable MPSS__NODE__NUMBER): must be one of the initial members (1, 2); a replica \
+          that is added to a group later has no founders at all"
+        ]
     );
     assert_eq!(
         told(&FOUNDERS.replace("10.44.0.2:8082", "10.44.0.1:8082"), &[]),
@@ -226,7 +228,7 @@ fn who_founds_the_group() {
         .collect();
     assert_eq!(
         told(&ten, &[]),
-        ["founders.10.raft_address = \"h10:1\" (file x.toml, line 36): must not be there: a group is founded by 9 \
+        ["founders.10.raft_address = \"h10:1\" (file x.toml, line 36): exceeds the limit: a group starts with 9 \
           replicas at most"]
     );
 }
@@ -315,12 +317,12 @@ fn keys_are_refused_without_being_shown() {
 #[test]
 fn the_rest_of_the_texts() {
     wrong("outbox", "sms_url", "\"h:9000\"", "must be a URL of the form \"http://host:port/path\", or empty");
-    wrong("telemetry", "log", "\"\"", "must be a text that is not empty");
+    wrong("telemetry", "log", "\"\"", "must be a non-empty string");
     wrong("telemetry", "format", "\"xml\"", "must be \"text\" or \"json\"");
     let long = "x".repeat(4_097);
     assert_eq!(
         told(&format!("[number_plan]\nfile = \"{long}\"\n"), &[]),
-        [format!("number_plan.file = \"{}… (file x.toml, line 9): must be a text", &long[..79])]
+        [format!("number_plan.file = \"{}… (file x.toml, line 9): must be a string", &long[..79])]
     );
 }
 

@@ -11,9 +11,7 @@ fn a_recharge_platform_needs_the_key_of_the_vault() {
     let url = "[recharge]\nurl = \"http://10.44.0.40:7003\"\n";
     assert_eq!(
         told(url, &[]),
-        [
-            "recharge.url = \"http://10.44.0.40:7003\" (file x.toml, line 9): needs vault.key, which PINs are sealed with"
-        ]
+        ["recharge.url = \"http://10.44.0.40:7003\" (file x.toml, line 9): needs vault.key, which encrypts PINs"]
     );
     let key = ("MPSS__VAULT__KEY".to_owned(), "00".repeat(32));
     let settings = Settings::parse(&format!("{GOOD}{url}"), "file x.toml", [key]).unwrap();
@@ -56,7 +54,7 @@ fn what_the_upp_is_told_needs_a_key() {
     assert_eq!(
         told(url, &[]),
         [
-            "upp.notice_url = \"http://10.0.0.50:7005/upp/v1/notices\" (file x.toml, line 9): needs upp.door_key, which notices are signed with"
+            "upp.notice_url = \"http://10.0.0.50:7005/upp/v1/notices\" (file x.toml, line 9): needs upp.door_key, which signs webhooks"
         ]
     );
     let key = ("MPSS__UPP__DOOR_KEY".to_owned(), "5a".repeat(32));
@@ -73,12 +71,7 @@ fn what_the_upp_is_told_needs_a_key() {
 fn accounts_at_the_upp_need_to_be_reached_and_signed_for() {
     let section = |text: &str| format!("[upp]\n{text}\n");
     let unreachable = told(&section("virtual_accounts = \"upp\""), &[]);
-    assert_eq!(
-        unreachable,
-        [
-            "upp.virtual_accounts = \"upp\" (file x.toml, line 9): needs upp.account_url, where the UPP is asked about them"
-        ]
-    );
+    assert_eq!(unreachable, ["upp.virtual_accounts = \"upp\" (file x.toml, line 9): needs upp.account_url"]);
     let url = section("account_url = \"http://10.0.0.50:7005\"");
     assert_eq!(
         told(&url, &[]),
@@ -126,7 +119,7 @@ fn a_centre_is_known_by_a_name_and_texts_go_one_way() {
     let both =
         "[smpp]\naddress = \"10.0.0.60:2775\"\nsystem_id = \"mpss44\"\n[outbox]\nsms_url = \"http://10.0.0.61:9/\"\n";
     let both = told(both, &[]);
-    assert!(both.len() == 1 && both[0].contains("texts go one way"), "{both:?}");
+    assert!(both.len() == 1 && both[0].contains("only one SMS transport"), "{both:?}");
     // A password that does not fit is refused without being shown.
     let long = told("", &[("MPSS__SMPP__PASSWORD", "secret-secret")]);
     assert_eq!(long, ["smpp.password (environment variable MPSS__SMPP__PASSWORD): must be up to 8 letters of ASCII"]);
@@ -157,11 +150,11 @@ fn texts_by_way_of_the_isag_need_all_that_it_takes_and_go_one_way() {
     let secret = ("MPSS__ISAG_TEXTS__SECRET".to_owned(), "isag-secret".to_owned());
     let settings = Settings::parse(&format!("{GOOD}{whole}"), "file x.toml", [secret]).unwrap();
     assert_eq!(settings.isag_texts.secret().as_str(), "isag-secret");
-    assert!(settings.tells_of_texts() && !format!("{settings:?}").contains("isag-secret"));
+    assert!(settings.has_text_receipts() && !format!("{settings:?}").contains("isag-secret"));
     for other in ["[outbox]\nsms_url = \"http://10.0.0.61:9/\"", "[smpp]\naddress = \"10.0.0.60:1\"\nsystem_id = \"m\""]
     {
         let both = told(&format!("{whole}{other}\n"), &[("MPSS__ISAG_TEXTS__SECRET", "s")]);
-        assert!(both.len() == 1 && both[0].contains("texts go one way"), "{both:?}");
+        assert!(both.len() == 1 && both[0].contains("only one SMS transport"), "{both:?}");
     }
 }
 
@@ -192,7 +185,7 @@ fn gateways_of_voice_menus_have_keys_of_their_own_which_are_never_printed() {
             "ivr_gateways.b.key",
             "differ from ivr_gateways.a",
         ),
-        (format!("{state}{}", gateway("GZ", "7c")), "ivr_gateways.GZ", "small letters"),
+        (format!("{state}{}", gateway("GZ", "7c")), "ivr_gateways.GZ", "lowercase letters"),
         (format!("{state}[ivr_gateways.a]\nkey = \"\"\n"), "ivr_gateways.a.key", "64 hex digits"),
         ("[ivr]\nlanguages = \"french\"\n".to_owned(), "ivr.languages", "\"both\""),
         ("[ivr]\noperator = \"sip:1\"\n".to_owned(), "ivr.operator", "digits"),

@@ -91,7 +91,7 @@ async fn what_init_writes_is_a_province_that_sells() {
     std::fs::write(file("node-3.toml"), copied).expect("settings");
     let refused = run(binary::mpss(), &["serve", "--config", &file("node-3.toml")]);
     assert_eq!(refused.status.code(), Some(2));
-    assert!(printed(&refused).contains("is the address of founder 3"), "{}", printed(&refused));
+    assert!(printed(&refused).contains("is the address of initial member 3"), "{}", printed(&refused));
     let status = run(binary::mpss(), &["status", "--url", &url]);
     assert!(printed(&status).contains("does not answer") && !status.status.success(), "{}", printed(&status));
 

@@ -163,7 +163,7 @@ impl SmsRequest<'_> {
             .map_err(RequestError::from)?;
         // Another SP's request looks like one that does not exist.
         let found = found.ok_or_else(|| Fault::input("requestIdentifier"))?;
-        let has_receipts = self.isag.context.settings.tells_of_texts();
+        let has_receipts = self.isag.context.settings.has_text_receipts();
         Ok(found.into_iter().map(|(to, status)| (to, status_of(status, has_receipts).name())).collect())
     }
 
