@@ -22,16 +22,14 @@ pub fn parse_amount(text: &str) -> Result<Money, NoAmount> {
     if !digits(yuan) || decimals.is_some_and(|decimals| !digits(decimals)) || (yuan.len() > 1 && yuan.starts_with('0'))
     {
         return Err(NoAmount(
-            "an amount is a decimal text in yuan such as \"12.30\", without sign, exponent or separators",
+            "an amount must be a decimal string in yuan such as \"12.30\", without sign, exponent or separators",
         ));
     }
     if decimals.is_some_and(|decimals| decimals.len() > 2) {
-        return Err(NoAmount("an amount has at most two places: the fen is the smallest unit"));
+        return Err(NoAmount("an amount must have at most two decimal places"));
     }
     let money = parse_yuan(text).and_then(|fen| i64::try_from(fen).ok()).map(Money::fen);
-    money
-        .filter(|money| *money <= Money::REQUEST_MAX)
-        .ok_or(NoAmount("the amount is larger than any single request may name"))
+    money.filter(|money| *money <= Money::REQUEST_MAX).ok_or(NoAmount("the amount exceeds the maximum for one request"))
 }
 
 /// An amount in wire format: yuan with two decimal places.

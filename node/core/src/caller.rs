@@ -147,7 +147,7 @@ impl CallerRequest {
             _ if evidence.is_some() || self.caller.note.is_some() => {
                 Origin::Province { note: self.caller.note.clone(), evidence }
             }
-            // A channel acts for subscribers, except when it takes cash.
+            // Commands of a channel are on behalf of subscribers, except cash top-ups.
             Who::Staff(rights, _) if rights.channel.is_some() && !matches!(verb, Verb::TopUpCash(_)) => Origin::Local,
             Who::Staff(rights, reason) => {
                 if rights.channel.is_none() {
@@ -168,12 +168,12 @@ impl fmt::Display for Caller {
     /// Omits subscribers' phone numbers, which must not appear in logs.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.who {
-            Who::Anybody => f.write_str("anybody"),
+            Who::Anybody => f.write_str("anonymous"),
             Who::Subscriber(_) => f.write_str("a subscriber"),
             Who::Sp(sp) => write!(f, "SP {sp}"),
             Who::Bank => f.write_str("the bank"),
             Who::Upp => f.write_str("the UPP"),
-            Who::SmsCentre => f.write_str("the SMS centre"),
+            Who::SmsCentre => f.write_str("the SMSC"),
             Who::Isag => f.write_str("the ISAG"),
             Who::VoiceGateway(name) => write!(f, "voice gateway {name}"),
             Who::Province(Some(province)) | Who::Signer(province, _) => write!(f, "province {province}"),
@@ -204,6 +204,6 @@ mod tests {
         let subscriber = Who::Subscriber(Msisdn::new(18_912_345_678).expect("a number"));
         assert_eq!(Caller::new(subscriber, Proof::Session).to_string(), "a subscriber, by session");
         assert_eq!(Caller::new(Who::Upp, Proof::SharedKey).to_string(), "the UPP, by shared key");
-        assert_eq!(Caller::ANYBODY.to_string(), "anybody");
+        assert_eq!(Caller::ANYBODY.to_string(), "anonymous");
     }
 }

@@ -45,7 +45,7 @@ impl StartupError {
     /// Wraps an error creating an HTTP client.
     #[must_use]
     pub fn no_client(source: reqwest::Error) -> Self {
-        Self::Io { what: "an HTTP client cannot be made".into(), source: std::io::Error::other(source) }
+        Self::Io { what: "cannot create an HTTP client".into(), source: std::io::Error::other(source) }
     }
 }
 
@@ -98,7 +98,7 @@ impl Context {
     ) -> Result<R, RequestError> {
         let (sender, receiver) = tokio::sync::oneshot::channel();
         let _running = self.seams.spawner.spawn_dedicated(name, Box::pin(async move { drop(sender.send(work())) }));
-        receiver.await.map_err(|_| RequestError::Unavailable("the node stops".to_owned()))
+        receiver.await.map_err(|_| RequestError::Unavailable("the node is shutting down".to_owned()))
     }
 
     /// Returns `true` if the settings or the directory have an address for `province`.
@@ -137,7 +137,7 @@ impl Context {
     /// - [`RequestError::Busy`], [`RequestError::Unavailable`]: not applied, safe to retry.
     /// - [`RequestError::Unknown`]: may have been applied; retry with the same idempotency key.
     pub async fn propose(&self, request: &CallerRequest, verb: Verb) -> Result<Reply, RequestError> {
-        tracing::debug!(caller = %request.caller, verb = verb.name(), "a caller's change is proposed");
+        tracing::debug!(caller = %request.caller, verb = verb.name(), "proposing a caller's command");
         let reply = self.replica.propose(request.command(verb)).await?;
         if matches!(reply.outcome, mpss_domain::Outcome::ActWaits(_)) {
             return Box::pin(crate::staff::approved::resolve(self, reply)).await;

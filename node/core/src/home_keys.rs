@@ -96,7 +96,7 @@ impl Slot {
         let mut cached = self.cached.lock();
         let read = response.and_then(|message| {
             HomeKey::read(&message).ok_or_else(|| {
-                tracing::error!(%home, version = message.version, "what the province gave is no key");
+                tracing::error!(%home, version = message.version, "the province returned an invalid key");
                 PeerError::Unknown(home)
             })
         });

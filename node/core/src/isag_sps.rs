@@ -53,7 +53,7 @@ impl KeyedSps {
             let (SpKeyMaterial::Secret(sealed), Some(pins)) = (material, &self.pins) else { return None };
             let decrypted = pins.open_sp_secret(sp, id, &sealed);
             if let Err(error) = &decrypted {
-                tracing::error!(%error, %sp, key = %id, "a secret was sealed with another vault.key");
+                tracing::error!(%error, %sp, key = %id, "a secret was encrypted with a different vault.key");
             }
             let text = std::str::from_utf8(&decrypted.ok()?).ok()?.to_owned();
             Some(Zeroizing::new(text))

@@ -12,11 +12,11 @@ use crate::amount::parse_amount;
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[schema(as = NationalGoodsChanges)]
 pub struct ChangesBody {
-    /// In the order of their numbers.
+    /// The changes, in ascending order of their numbers.
     pub changes: Vec<ChangeBody>,
-    /// With them everything up to this number is known.
+    /// The number up to which this response is complete.
     pub upto: u64,
-    /// The newest number there is; lower than what was asked after when numbers have begun anew.
+    /// The highest existing number. It is lower than `after` if the numbering has restarted.
     pub newest: u64,
 }
 
@@ -25,18 +25,18 @@ pub struct ChangesBody {
 #[serde(tag = "change", rename_all = "snake_case")]
 #[schema(as = NationalGoodsChange)]
 pub enum ChangeBody {
-    /// An SP is there, or is not what it was.
+    /// An SP was added or changed.
     Sp {
-        /// Its id.
+        /// SP id.
         sp_id: String,
-        /// Its name.
+        /// The SP's name.
         name: String,
-        /// None of its goods is shown.
+        /// Whether the SP is suspended, which hides its products.
         suspended: bool,
     },
     /// A product is on sale, in this version.
     OnSale {
-        /// Its id.
+        /// Product id.
         product_id: String,
         /// The version of its terms, counting from 1.
         version: u32,
@@ -46,14 +46,14 @@ pub enum ChangeBody {
         title: String,
         /// Application type, such as `lottery` or `card_sale`.
         application: String,
-        /// Price of one, in yuan.
+        /// Unit price, in yuan.
         price: String,
         /// Time the SP has to deliver, in ms.
         delivery_deadline_ms: u32,
     },
-    /// A product is not on sale any more.
+    /// A product is no longer on sale.
     Gone {
-        /// Its id.
+        /// Product id.
         product_id: String,
     },
 }

@@ -33,9 +33,9 @@ pub(crate) struct Ended;
 enum PullError {
     #[error("the national platform cannot be reached")]
     Peer(#[from] PeerError),
-    #[error("the national platform answered {0}")]
+    #[error("the national platform responded with status {0}")]
     Answered(u16),
-    #[error("what the national platform said was not understood")]
+    #[error("invalid response from the national platform")]
     NotUnderstood,
     #[error(transparent)]
     Record(#[from] NotRecorded),
@@ -57,11 +57,11 @@ impl Actor for GoodsPuller {
             let _report = report;
             pull_loop(&context, &leadership).await;
         };
-        Ok(Task::start(&seams, "goods puller", Box::pin(work)))
+        Ok(Task::start(&seams, "product puller", Box::pin(work)))
     }
 
     async fn handle(&self, _: ActorRef<Ended>, Ended: Ended, _: &mut Task) -> Result<(), ActorProcessingErr> {
-        Err("the puller has ended".into())
+        Err("the product puller stopped".into())
     }
 }
 
@@ -72,7 +72,7 @@ async fn pull_loop(context: &Context, leadership: &LeadershipTerm) {
         let known = context.replica.read(mpss_domain::State::national_goods_upto);
         let pulled = pull(context, leadership, known).await;
         if let (Err(error), false) = (&pulled, failing) {
-            tracing::info!(%error, known, "national goods are shown as they were");
+            tracing::info!(%error, known, "cannot update national products; serving the last known version");
         }
         failing = pulled.is_err();
         let more = pulled.unwrap_or(false);
@@ -87,7 +87,11 @@ async fn pull(context: &Context, leadership: &LeadershipTerm, known: u64) -> Res
     let mut response = fetch(context, known).await?;
     let anew = response.newest < known;
     if anew {
-        tracing::warn!(known, newest = response.newest, "the national platform counts its goods anew");
+        tracing::warn!(
+            known,
+            newest = response.newest,
+            "the national platform's change numbers have restarted; reloading all products"
+        );
         response = fetch(context, 0).await?;
     }
     let after = if anew { 0 } else { known };

@@ -34,7 +34,7 @@ pub enum RequestError {
         what: String,
     },
     /// The command awaits a second user's approval (maker-checker). It has had no effect yet.
-    #[error("act {act} waits for a second person")]
+    #[error("request {act} is pending approval")]
     Waiting {
         /// The pending approval request.
         act: ActId,
@@ -53,10 +53,10 @@ pub enum RequestError {
     #[error("not available now: {0}")]
     Unavailable(String),
     /// The key for encrypting or decrypting the payment password is unavailable. The request had no effect.
-    #[error("the payment password cannot be sealed or opened now: {0}")]
+    #[error("the payment password cannot be encrypted or decrypted now: {0}")]
     SealKey(String),
     /// The request may have taken effect. Retry with the same request id.
-    #[error("the outcome is unknown; ask again with the same request id")]
+    #[error("the outcome is unknown; retry with the same idempotency key")]
     Unknown,
 }
 

@@ -17,7 +17,7 @@ use crate::context::StartupError;
 pub async fn real_seams(settings: &Settings, handshake: Arc<dyn Handshake>) -> Result<Seams, StartupError> {
     let address = settings.listen.raft.to_string();
     let transport = TcpTransport::bind_with(&address, handshake).await.map_err(|source| StartupError::Io {
-        what: format!("setting listen.raft: {address} cannot be listened on"),
+        what: format!("setting listen.raft: cannot listen on {address}"),
         source,
     })?;
     real_seams_over(&settings.node.data_dir, Arc::new(transport), Arc::new(TokioSpawner::new()))

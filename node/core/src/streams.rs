@@ -34,11 +34,11 @@ pub async fn read(
             Ok(records) => records,
             Err(HistoryError::Missing(_)) => Vec::new(),
             Err(error) => {
-                tracing::error!(%error, "the history cannot be read");
-                return Err(RequestError::Unavailable("the history cannot be read here".to_owned()));
+                tracing::error!(%error, "cannot read the journal");
+                return Err(RequestError::Unavailable("this node cannot read its journal".to_owned()));
             }
         };
-        let unavailable = || RequestError::Unavailable("this node's history is being rebuilt".to_owned());
+        let unavailable = || RequestError::Unavailable("this node's journal is being rebuilt".to_owned());
         tokio::select! {
             biased;
             changed = growth.changed() => changed.map_err(|_| unavailable())?,

@@ -68,14 +68,14 @@ async fn round(context: &Context) -> io::Result<bool> {
         let why = match Box::pin(import(context, &dir, &name, &claimed)).await {
             Ok(()) => None,
             Err(error) if is_transient(&error) => {
-                tracing::info!(name, %error, "a file of the inbox waits");
+                tracing::info!(name, %error, "cannot import an inbox file yet; retrying");
                 return Ok(false);
             }
             Err(error) => Some(format!("{error}\n")),
         };
         match &why {
-            Some(why) => tracing::warn!(name, why = why.trim_end(), "a file of the inbox was refused"),
-            None => tracing::info!(name, "a file of the inbox was taken"),
+            Some(why) => tracing::warn!(name, why = why.trim_end(), "inbox file rejected"),
+            None => tracing::info!(name, "inbox file imported"),
         }
         let dir = dir.clone();
         on_disk(context, async move {
@@ -125,12 +125,12 @@ async fn import(context: &Context, dir: &Arc<dyn Disk>, name: &str, claimed: &st
         let read = on_disk(context, async move { shelf::read(&*dir, &claimed, RECEIPT_BYTES_MAX as u64).await }).await;
         let bytes = read.map_err(|error| RequestError::Unavailable(error.to_string()))?.unwrap_or_default();
         if bytes.len() > RECEIPT_BYTES_MAX {
-            return Err(malformed("too_large", "it is too large for a receipt").into());
+            return Err(malformed("too_large", "the file is too large for a receipt").into());
         }
         return receipt::record(context, &request, None, &bytes).await.map(drop);
     }
     let (counterparty, day, _) = parse_name(name)
-        .ok_or_else(|| malformed("invalid_value", "its name is not RECON-COUNTERPARTY-YYYY-MM-DD-N.csv"))?;
+        .ok_or_else(|| malformed("invalid_value", "the file name must be RECON-COUNTERPARTY-YYYY-MM-DD-N.csv"))?;
     let awaited = Awaited::of(context, Offer { counterparty, day, layout: None }).await?;
     let bytes_max = context.settings.accounting.file_bytes_max;
     let blob = context.replica.papers().take_from(dir.clone(), claimed, bytes_max).await;

@@ -70,7 +70,7 @@ pub(super) async fn match_on(context: Context, term: LeadershipTerm) {
                     continue;
                 };
                 let times = failed.get(&run).map_or(1, |known| known.times + 1);
-                tracing::warn!(%run, %error, times, "a run was not matched, and is tried again");
+                tracing::warn!(%run, %error, times, "matching of a run failed; retrying");
                 failed
                     .insert(run, Failure { pass, times, retry_at: clock.monotonic() + BACKOFF.pause(times, &*random) });
             }
@@ -83,7 +83,7 @@ async fn match_run(context: &Context, term: &LeadershipTerm, id: RunId) -> Resul
     let state = context.replica.read_linearizable(State::clone).await?;
     let Some(run) = state.run(id).filter(|run| state.is_to_match(run)).cloned() else { return Ok(()) };
     let meter = context.desk.begin(id);
-    let blob = context.replica.papers().open(run.file().ok_or("it has no file")?.sha256).await?;
+    let blob = context.replica.papers().open(run.file().ok_or("the run has no file")?.sha256).await?;
     journal::wait_for(context, run.counterparty.key().0, journal::last_line(&state, &run.counterparty)).await?;
 
     let index = state.index();
@@ -92,7 +92,7 @@ async fn match_run(context: &Context, term: &LeadershipTerm, id: RunId) -> Resul
         .await?;
     let (history, reporter) = (context.replica.history().clone(), Meter(Arc::downgrade(&meter)));
     let work = context.seams.spawner.long_work("matching", move || result_of(&state, &run, &history, blob, &reporter));
-    let parts = work.await.ok_or("matching has ended early")??;
+    let parts = work.await.ok_or("matching was interrupted")??;
     let of = parts.len() as u64;
     for (done, part) in (0..).zip(parts) {
         meter.lock().1 = Progress { phase: Phase::Recording, done, of };
@@ -107,7 +107,7 @@ struct Meter(Weak<Mutex<(RunId, Progress)>>);
 
 impl Meter {
     fn check_not_cancelled(&self) -> io::Result<()> {
-        if self.0.strong_count() == 0 { Err(io::Error::other("nobody waits for it")) } else { Ok(()) }
+        if self.0.strong_count() == 0 { Err(io::Error::other("matching was cancelled")) } else { Ok(()) }
     }
 
     fn report(&self, phase: Phase, done: u64, of: u64) {
@@ -158,9 +158,9 @@ fn result_of(
         })?;
     }
 
-    let file = run.file().ok_or("it has no file")?;
-    let layout =
-        take::layout_of(state, file.layout, file.layout_version).ok_or("its layout is not known to this program")?;
+    let file = run.file().ok_or("the run has no file")?;
+    let layout = take::layout_of(state, file.layout, file.layout_version)
+        .ok_or("this binary does not support the file's layout")?;
     let expected = Expected { counterparty: &party.to_string(), day: run.day, last_closing_fen: None };
     let mut done = 0;
     // Use the widest limits: the node that imported the file may have different settings.

@@ -2,7 +2,7 @@
 //! proposes the results of long-running jobs.
 //!
 //! ```text
-//!  every replica   cdr_files/folder   inbox ─▶ take   papers   alarms
+//!  every replica   cdr_files/writer   inbox ─▶ import   blobs   alarms
 //!  the leader      cdr_files/leader   matcher   close
 //! ```
 
@@ -29,7 +29,7 @@ pub(crate) mod worker;
 
 /// Returns the workers that run on every replica.
 pub(crate) fn replica_workers(context: &Context) -> Vec<Child> {
-    let mut all = vec![worker("paper keeper", context, papers::keep), worker("alarm watch", context, alarms::watch)];
+    let mut all = vec![worker("blob sync", context, papers::keep), worker("alarm watcher", context, alarms::watch)];
     if !context.province.is_national() {
         all.push(worker("CDR writer", context, cdr_files::folder::write_on));
     }

@@ -28,7 +28,9 @@ pub async fn render(context: &Context, state: &State, id: PayoutFileId) -> Resul
     let reply = context.propose(&CallerRequest::without_id(Caller::ANYBODY), record).await;
     let reply = accepted(reply.map_err(|error| RequestError::Unavailable(error.to_string()))?)?;
     if context.replica.read_at(reply.index, |state| state.payout_file(id)?.sha256).await? != Some(sha256) {
-        return Err(RequestError::Unavailable(format!("this node renders {id} with other bytes than the log names")));
+        return Err(RequestError::Unavailable(format!(
+            "{id} as rendered by this node does not match the digest in the log"
+        )));
     }
     Ok(bytes)
 }
@@ -43,7 +45,7 @@ fn encode(context: &Context, state: &State, file: &PayoutFile) -> Result<Vec<u8>
         let number = context.pins.as_ref().and_then(|safe| safe.open_bank_account(holder, &account.number).ok());
         let number = number.ok_or_else(|| {
             RequestError::Unavailable(format!(
-                "this node's vault.key does not open the account of {}",
+                "this node's vault.key cannot decrypt the payout account of {}",
                 row.counterparty
             ))
         })?;

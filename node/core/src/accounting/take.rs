@@ -57,7 +57,7 @@ pub fn not_stored(context: &Context, error: &PaperError) -> RequestError {
             return RequestError::Malformed { code: "too_large", field: "", what: error.to_string() };
         }
         PaperError::DiskFull | PaperError::Disk(_) => {
-            alarms::hold(context, AlarmCode::DiskFailed, "new papers", [error.to_string()]);
+            alarms::hold(context, AlarmCode::DiskFailed, "new blobs", [error.to_string()]);
         }
         _ => {}
     }
@@ -123,7 +123,7 @@ impl Awaited {
             let expected = Expected { counterparty: &offer.counterparty.to_string(), day: offer.day, last_closing_fen };
             read(&layout, reader, &expected, bounds)
         });
-        Ok(work.await.ok_or_else(|| RequestError::Unavailable("the node stops".to_owned()))??)
+        Ok(work.await.ok_or_else(|| RequestError::Unavailable("the node is shutting down".to_owned()))??)
     }
 
     /// Parses the file as a dry run, without storing anything.
@@ -172,7 +172,7 @@ impl Awaited {
             return Err(RequestError::refused(Refusal::DayOpen).into());
         }
         blob.keep().await.map_err(|error| not_stored(context, &error))?;
-        alarms::hold(context, AlarmCode::DiskFailed, "new papers", None);
+        alarms::hold(context, AlarmCode::DiskFailed, "new blobs", None);
         context.replica.papers().replicate(sha256).await.map_err(|error| not_stored(context, &error))?;
         let command = Verb::TakeFile(Box::new(TakeFile { counterparty, day, file }));
         Ok(accepted(context.propose(request, command).await?)?)

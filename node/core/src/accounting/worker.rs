@@ -39,7 +39,7 @@ impl Actor for Worker {
     }
 
     async fn handle(&self, _: ActorRef<()>, (): (), _: &mut Task) -> Result<(), ActorProcessingErr> {
-        Err("the worker has ended".into())
+        Err("the worker stopped".into())
     }
 }
 

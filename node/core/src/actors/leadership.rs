@@ -17,7 +17,7 @@ pub(crate) struct LeadershipTerm {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum NotRecorded {
     /// This replica is no longer the leader.
-    #[error("this replica does not lead any more")]
+    #[error("this replica is no longer the leader")]
     TermOver,
     /// The proposal was rejected, or its outcome is unknown.
     #[error(transparent)]

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  due ─▶ BeginCalls ─▶ sent: the gateway sends it              ─▶ RecordCalls
-//!                   └─▶ asking: the gateway queries its outcome ─▶ RecordCalls
+//!                   └─▶ querying: the gateway queries its outcome ─▶ RecordCalls
 //!                   └─▶ superseded, abandoned, not due: nothing
 //! ```
 //!
@@ -45,7 +45,7 @@ impl Step<'_> {
             Some(gateway) => gateway.send(&request).await,
             None => Answer::NotSent,
         };
-        tracing::debug!(call = %id, step = request.call.step.name(), ?answer, "a call was answered");
+        tracing::debug!(call = %id, step = request.call.step.name(), ?answer, "received the response to a call");
         let result = match &answer {
             Answer::Approved { .. } | Answer::Worth { .. } | Answer::Settled { .. } => "approved",
             Answer::Declined(_) => "declined",
@@ -76,11 +76,11 @@ pub(super) fn hear_late_answers(context: &Context, leadership: &LeadershipTerm) 
                 let late = gateway.late().await;
                 let call = late.call;
                 if let Err(error) = record_answer(&leadership, late).await {
-                    tracing::debug!(%call, %error, "a late answer is not recorded");
+                    tracing::debug!(%call, %error, "cannot record a late response");
                 }
             }
         };
-        Task::start(&context.seams, "late answers", Box::pin(work))
+        Task::start(&context.seams, "late responses", Box::pin(work))
     };
     gateways.into_iter().flatten().map(spawn_receiver).collect()
 }

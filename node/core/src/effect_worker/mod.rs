@@ -308,7 +308,7 @@ impl Driving {
                 steps::step(&context, &leadership, &row).await;
                 report.say(DriverMessage::Stepped(Lane(key), id));
             };
-            lane.running.insert(id, Task::start(&self.context.seams, "order step", Box::pin(work)));
+            lane.running.insert(id, Task::start(&self.context.seams, "effect step", Box::pin(work)));
         }
     }
 

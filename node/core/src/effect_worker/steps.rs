@@ -51,13 +51,13 @@ pub(super) enum Again {
     #[error(transparent)]
     NotRecorded(#[from] NotRecorded),
     /// The home province does not know the payment, but the request may still arrive.
-    #[error("the payment is not known there yet")]
+    #[error("the home province does not know the payment yet")]
     NotSeen,
     /// The subscriber has not confirmed or declined yet.
-    #[error("the subscriber is asked")]
+    #[error("awaiting the subscriber's confirmation")]
     AwaitingConfirmation,
     /// The refusal does not determine whether money moved, so nothing can be recorded.
-    #[error("refused, which decides nothing: {}", .0.code())]
+    #[error("inconclusive refusal: {}", .0.code())]
     Undecided(Refusal),
 }
 
@@ -101,11 +101,15 @@ pub(super) async fn step(context: &Context, leadership: &LeadershipTerm, row: &E
     let result = match stepped {
         Ok(()) => "recorded",
         Err(Again::Undecided(refusal)) => {
-            tracing::error!(effect = row.id.0, code = refusal.code(), "a province refuses what it has to do");
+            tracing::error!(
+                effect = row.id.0,
+                code = refusal.code(),
+                "a province refused a request that it must accept"
+            );
             "undecided"
         }
         Err(reason) => {
-            tracing::debug!(effect = row.id.0, again = %reason, "to be stepped again");
+            tracing::debug!(effect = row.id.0, again = %reason, "effect will be retried");
             "again"
         }
     };
@@ -155,7 +159,7 @@ impl Step<'_> {
                     if LogTime(self.context.seams.clock.wall_ms()) < deadline {
                         return Err(open.map_or_else(Again::Peer, |_| Again::NotSeen));
                     }
-                    tracing::warn!("the payment's bound is over; it is given up");
+                    tracing::warn!("the payment timed out and is abandoned");
                     self.leadership.record(Verb::GiveUpPayment(command::GiveUpPayment { order: id })).await?;
                     return Ok(());
                 }
@@ -185,7 +189,7 @@ impl Step<'_> {
                 Some(Err(refusal)) if refusal.is_transient() => return Err(Again::Undecided(refusal)),
                 Some(decided) => decided.map(|_| ()),
             };
-            tracing::info!(?result, "the subscriber has answered, or was not asked");
+            tracing::info!(?result, "the confirmation is decided, or was never requested");
             self.record_answer(Verb::RecordPayment(command::RecordPayment { order: id, result })).await?;
             Ok(())
         }

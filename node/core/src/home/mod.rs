@@ -152,7 +152,7 @@ impl Home {
         match ismp.billing_of(msisdn).await {
             Ok(Some(billing)) => Ok(billing),
             Ok(None) => Err(RequestError::refused(Refusal::LineNotInService)),
-            Err(_) => Err(RequestError::Unavailable("the ISMP does not answer".into())),
+            Err(_) => Err(RequestError::Unavailable("the ISMP is not responding".into())),
         }
     }
 
@@ -164,7 +164,7 @@ impl Home {
         match upp.has_account(msisdn).await {
             Ok(true) => Ok(()),
             Ok(false) => Err(RequestError::refused(Refusal::AccountNotFound)),
-            Err(_) => Err(RequestError::Unavailable("the UPP does not answer".into())),
+            Err(_) => Err(RequestError::Unavailable("the UPP is not responding".into())),
         }
     }
 
@@ -422,7 +422,7 @@ impl Home {
         self.context.replica.read(|state| {
             let plan = state.plan();
             if plan.epoch == 0 {
-                return Err(RequestError::Unavailable("no number plan is in force yet".into()));
+                return Err(RequestError::Unavailable("no number plan is installed yet".into()));
             }
             let belonging = plan.home_of(msisdn, state.now().max(wall));
             Ok((belonging.map_or(self.context.province, |belonging| belonging.home), plan.epoch))

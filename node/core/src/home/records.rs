@@ -31,11 +31,11 @@ impl Home {
                 Ok(records) => return Ok(records),
                 Err(HistoryError::Missing(_)) => {}
                 Err(error) => {
-                    tracing::error!(%error, "the history cannot be read");
-                    return Err(RequestError::Unavailable("the history cannot be read here".into()));
+                    tracing::error!(%error, "cannot read the journal");
+                    return Err(RequestError::Unavailable("this node cannot read its journal".into()));
                 }
             }
-            let unavailable = || RequestError::Unavailable("this node's history is being rebuilt".into());
+            let unavailable = || RequestError::Unavailable("this node's journal is being rebuilt".into());
             tokio::select! {
                 biased;
                 changed = growth.changed() => changed.map_err(|_| unavailable())?,

@@ -224,7 +224,7 @@ async fn send(
     let accepted = match gateway.send(texts).await {
         Ok(accepted) => accepted,
         Err(error) => {
-            tracing::warn!(%error, texts = ids.len(), "texts are not sent yet");
+            tracing::warn!(%error, texts = ids.len(), "cannot send SMS; retrying");
             metrics::counter!("mpss_sms_total", "result" => "no_answer").increment(ids.len() as u64);
             return (ids, false);
         }
@@ -244,7 +244,7 @@ async fn send(
         Ok(_) => (left, true),
         Err(error) => {
             // They are resent with the same message ids, and the SMSC drops the duplicates.
-            tracing::warn!(%error, texts = accepted_ids.len(), "sent texts are not recorded yet");
+            tracing::warn!(%error, texts = accepted_ids.len(), "cannot record sent SMS; retrying");
             ([accepted_ids, left].concat(), false)
         }
     }

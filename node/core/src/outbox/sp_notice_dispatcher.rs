@@ -223,7 +223,7 @@ impl Desk {
         let Some(sp) = self.actors.iter().find(|(_, actor)| actor.get_id() == actor_id).map(|(sp, _)| *sp) else {
             return;
         };
-        tracing::error!(%sp, %why, "an SP's actor ended; it rests and is started again");
+        tracing::error!(%sp, %why, "an SP's webhook sender stopped; restarting after a delay");
         self.actors.remove(&sp);
         self.count();
         self.queues.lost(sp);

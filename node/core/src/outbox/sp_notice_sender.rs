@@ -249,7 +249,7 @@ impl Telling {
             let result = deliver(&context, &*gateway, &leadership, sp, ids).await;
             report.say(SpMessage::CameBack(request, result));
         };
-        self.requests.insert(request, Task::start(&self.context.seams, "sp notices", Box::pin(work)));
+        self.requests.insert(request, Task::start(&self.context.seams, "sp webhooks", Box::pin(work)));
     }
 }
 
@@ -287,7 +287,7 @@ async fn deliver(
     let answers = match gateway.notify(&batch.url, batch.notices).await {
         Ok(answers) => answers,
         Err(error) => {
-            tracing::warn!(%sp, %error, notices = count, "an SP gave no usable answer");
+            tracing::warn!(%sp, %error, notices = count, "no valid response from an SP");
             metrics::counter!("mpss_notices_total", "result" => "no_answer").increment(count);
             return Told { gone, open, answered: false };
         }
@@ -300,7 +300,7 @@ async fn deliver(
     }
     let recorded = record(leadership, &batch.about, &answers).await;
     if let Err(error) = recorded {
-        tracing::warn!(%sp, %error, "an SP's answers are not recorded yet");
+        tracing::warn!(%sp, %error, "cannot record an SP's responses; retrying");
     }
     // The state is authoritative: a row may also have been completed elsewhere in the meantime.
     let (open, ended) =

@@ -110,24 +110,24 @@ impl Serving {
             (BillStatus::Unknown, _) => Err(RequestError::Malformed {
                 code: "bill_not_found",
                 field: "bill_number",
-                what: "the SP knows no bill with this number".into(),
+                what: "the SP has no bill with this number".into(),
             }),
         }
     }
 
     async fn standing(&self, enquiry: Enquiry) -> Result<BillStanding, RequestError> {
         let response = self.context.sps.bill(&enquiry.url, enquiry.query).await.map_err(|error| {
-            tracing::warn!(%error, "an SP did not say what a bill comes to");
-            RequestError::Unavailable("the SP of this bill does not answer".into())
+            tracing::warn!(%error, "a bill query to an SP failed");
+            RequestError::Unavailable("the SP of this bill is not responding".into())
         })?;
         let BillAnswer { status, amount, payer, period, customer } = response;
         let amount = amount.filter(|_| status == BillStatus::Due);
         let amount = amount.map(|text| crate::amount::parse_amount(&text)).transpose();
         // A response with an invalid amount counts as no response.
         let amount =
-            amount.map_err(|_| RequestError::Unavailable("the SP of this bill gives no usable amount".into()))?;
+            amount.map_err(|_| RequestError::Unavailable("the SP of this bill returned an invalid amount".into()))?;
         if status == BillStatus::Due && !amount.is_some_and(Money::is_positive) {
-            return Err(RequestError::Unavailable("the SP of this bill gives no amount".into()));
+            return Err(RequestError::Unavailable("the SP of this bill returned no amount".into()));
         }
         let held = enquiry.held.map(|(_, status)| status);
         let status = if held == Some(OrderStatus::Delivered) { BillStatus::Paid } else { status };

@@ -97,8 +97,8 @@ impl Serving {
             Ok(owner) => owner.map_err(RequestError::refused),
             // This was only a lookup, so it cannot have had an effect.
             Err(error) => {
-                tracing::warn!(%home, %error, "whose code it is could not be asked");
-                Err(RequestError::Unavailable(format!("province {home} does not say whose code it is")))
+                tracing::warn!(%home, %error, "cannot look up the owner of a payment code");
+                Err(RequestError::Unavailable(format!("province {home} did not return the owner of the payment code")))
             }
         }
     }

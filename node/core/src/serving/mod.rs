@@ -225,7 +225,7 @@ impl Serving {
         self.context.replica.read(|state| {
             let (plan, at) = (state.plan(), state.now().max(wall));
             if plan.epoch == 0 {
-                return Err(RequestError::Unavailable("no number plan is in force yet".into()));
+                return Err(RequestError::Unavailable("no number plan is installed yet".into()));
             }
             let scope = state.product(params.product).map(|product| product.terms().scope);
             let route = scope.map(|scope| mpss_routing::route(plan, at, params.msisdn, here, scope, params.location));

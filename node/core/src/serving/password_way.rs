@@ -31,7 +31,11 @@ impl Serving {
         let is_retry = |state: &State| request.id.is_some_and(|id| state.first_answer(id).is_some());
         self.context.replica.recall_answer(request.id).await?;
         let is_retry = self.context.replica.read(is_retry);
-        if is_retry { Ok(None) } else { Err(RequestError::SealKey(format!("province {home} gives no key: {error}"))) }
+        if is_retry {
+            Ok(None)
+        } else {
+            Err(RequestError::SealKey(format!("cannot fetch the key of province {home}: {error}")))
+        }
     }
 
     /// Returns the key of the province that an existing order was placed for. The payer may have moved since.
@@ -55,7 +59,7 @@ pub(super) fn encrypt(
 ) -> Option<SealedPasswordMessage> {
     let sealed = key.seal(password, &binding(context.province, order), &*context.seams.random);
     if sealed.is_none() {
-        tracing::error!(home = %order.home, version = key.version(), "nothing can be sealed to this key");
+        tracing::error!(home = %order.home, version = key.version(), "cannot encrypt with this key");
     }
     sealed
 }

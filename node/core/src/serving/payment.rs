@@ -155,7 +155,7 @@ async fn pay_and_record(
             return None;
         }
         Err(error) => {
-            tracing::warn!(%error, "the home province did nothing; the payment is given up");
+            tracing::warn!(%error, "the home province did not process the payment; it is abandoned");
             // The home province may no longer accept the cached key.
             context.home_keys.doubt(home);
             Verb::GiveUpPayment(command::GiveUpPayment { order })
@@ -169,7 +169,7 @@ async fn pay_and_record(
                 let find = |state: &State| state.order(order).and_then(decided);
                 return context.replica.read_at_about(reply.index, order, find).await.ok().flatten();
             }
-            Err(error) => tracing::warn!(%error, "the payment's answer is not recorded yet"),
+            Err(error) => tracing::warn!(%error, "cannot record the payment's response yet"),
         }
         context.seams.clock.sleep(RECORD_RETRY_DELAY).await;
     }

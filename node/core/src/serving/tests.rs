@@ -252,7 +252,7 @@ async fn bike(node: &Trial) -> ProductId {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_visitors_code_is_resolved_and_debited_at_home_once() {
+async fn visitor_code_is_resolved_and_debited_at_home_once() {
     let node = Trial::start().await;
     let product = bike(&node).await;
     let (request, params) = (node.request(), by_code(product));

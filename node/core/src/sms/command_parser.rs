@@ -234,7 +234,7 @@ pub fn is_command(bytes: &[u8]) -> bool {
     let (language, parsed) = understand(input);
     if let Some(Err(answer)) = &parsed {
         let text = mpss_domain::SmsText::Answer(Box::new(answer.clone())).render(language);
-        assert!(!text.is_empty(), "whatever is answered can be read");
+        assert!(!text.is_empty(), "every reply can be parsed");
     }
     matches!(parsed, Some(Ok(_)))
 }

@@ -72,7 +72,7 @@ impl Actor for Checkpointer {
     }
 
     async fn handle(&self, _: ActorRef<()>, (): (), _: &mut Task) -> Result<(), ActorProcessingErr> {
-        Err("the checkpointer has ended".into())
+        Err("the checkpointer stopped".into())
     }
 }
 
@@ -141,7 +141,7 @@ async fn cosigned_by(
         if let Some(line) = response.cosignature {
             let is_valid = VerifierKey::parse(&response.key)
                 .is_some_and(|key| key.province == witness && key.has_signed(head, &line));
-            return if is_valid { Ok((line, response.key)) } else { Err("its signature is wrong".into()) };
+            return if is_valid { Ok((line, response.key)) } else { Err("the witness's signature is invalid".into()) };
         }
         let count = head.size.saturating_sub(response.size).min(LEAVES_MAX as u64);
         let records = crate::streams::read(context, LINES, response.size, count as usize, head.size).await?;
@@ -151,5 +151,5 @@ async fn cosigned_by(
         });
         (message.after, message.leaves) = (response.size, leaves.collect());
     }
-    Err("it is catching up".into())
+    Err("the witness is catching up".into())
 }

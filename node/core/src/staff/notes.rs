@@ -59,7 +59,7 @@ impl Staff {
         let all = self.gathered.lock().take().unwrap_or_default();
         let refusals = all.notes.len();
         if let Err(error) = self.propose(Verb::NoteActs(all)).await {
-            tracing::warn!(%error, refusals, "refusals at a door may be missing in the audit log");
+            tracing::warn!(%error, refusals, "refused requests may be missing from the audit log");
         }
     }
 }

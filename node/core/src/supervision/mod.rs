@@ -98,7 +98,7 @@ fn leader_children(context: &Context, outside: &Outside, leadership: &Leadership
     };
     let notices = {
         let (context, leadership) = (context.clone(), leadership.clone());
-        Child::new("SP notice dispatcher", move || {
+        Child::new("webhook dispatcher", move || {
             (SpNoticeDispatcher, (context.clone(), context.sps.clone(), leadership.clone()))
         })
     };
@@ -106,7 +106,7 @@ fn leader_children(context: &Context, outside: &Outside, leadership: &Leadership
     children.extend(crate::accounting::leader_workers(context, leadership));
     if !context.province.is_national() {
         let (context, leadership) = (context.clone(), leadership.clone());
-        children.push(Child::new("goods puller", move || (GoodsPuller, (context.clone(), leadership.clone()))));
+        children.push(Child::new("product puller", move || (GoodsPuller, (context.clone(), leadership.clone()))));
     }
     if !context.settings.audit.key.is_empty() {
         let (context, leadership) = (context.clone(), leadership.clone());

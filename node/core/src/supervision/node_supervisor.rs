@@ -60,14 +60,14 @@ impl Actor for NodeSupervisor {
         state: &mut Roots,
     ) -> Result<(), ActorProcessingErr> {
         if let Some((old, actors)) = state.leading.take() {
-            tracing::info!(term = old.term(), "the leader's actors end");
+            tracing::info!(term = old.term(), "stopping the leader's actors");
             // They cannot propose any more, because each proposal checks its term first.
             if actors.stop_and_wait(None, Some(STOP_TIMEOUT)).await.is_err() {
                 actors.kill();
             }
         }
         if let Some(leadership) = leadership {
-            tracing::info!(term = leadership.term(), "this node leads; the leader's actors start");
+            tracing::info!(term = leadership.term(), "this node is the leader; starting the leader's actors");
             let actors = self.start_leader(&myself, &leadership).await?;
             state.leading = Some((leadership, actors));
         }
@@ -88,10 +88,10 @@ impl Actor for NodeSupervisor {
         if !watch_ended && !leader_ended && !workers_ended {
             return Ok(());
         }
-        tracing::error!(%why, leader = leader_ended, "a supervisor ended and is started again");
+        tracing::error!(%why, leader = leader_ended, "a supervisor stopped; restarting");
         if !state.restarts.allow(self.context.seams.clock.monotonic()) {
-            (self.fatal)(format!("the node's actors end too often: {why}"));
-            return Err("the node's actors end too often".into());
+            (self.fatal)(format!("the node's actors fail too often: {why}"));
+            return Err("the node's actors fail too often".into());
         }
         if watch_ended {
             state.watch = self.start_watch(&myself).await?;

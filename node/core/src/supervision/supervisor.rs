@@ -96,10 +96,10 @@ impl Actor for Supervisor {
         let Some((actor_id, why)) = ended(&event) else { return Ok(()) };
         let Some(row) = state.children.remove(&actor_id) else { return Ok(()) };
         let child = &self.children[row];
-        tracing::error!(supervisor = self.name, child = child.name(), %why, "an actor ended and is started again");
+        tracing::error!(supervisor = self.name, child = child.name(), %why, "an actor stopped; restarting");
         metrics::counter!("mpss_actor_restarts_total", "actor" => child.name()).increment(1);
         if !state.restarts.allow(self.seams.clock.monotonic()) {
-            return Err(format!("{} ends too often: {why}", child.name()).into());
+            return Err(format!("{} fails too often: {why}", child.name()).into());
         }
         let cell = child.start(myself.get_cell()).await?;
         state.children.insert(cell.get_id(), row);

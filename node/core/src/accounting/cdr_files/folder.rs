@@ -86,7 +86,7 @@ pub(in crate::accounting) async fn write_on(context: Context) {
         };
         alarms::hold(&context, AlarmCode::DiskFailed, "CDR folder", failure);
         if let Err(error) = result {
-            tracing::info!(why = %error, "CDR files wait");
+            tracing::info!(why = %error, "cannot write CDR files; retrying");
             clock.sleep(RETRY).await;
             continue;
         }

@@ -29,7 +29,7 @@ pub(in crate::accounting) async fn record_on(context: Context, term: LeadershipT
             recorded = last;
             changes.next().await;
         } else if let Err(error) = record(&context, &term, numbers).await {
-            tracing::info!(%error, "the digests of CDR files wait");
+            tracing::info!(%error, "cannot record CDR file digests; retrying");
             context.seams.clock.sleep(RETRY).await;
         }
     }
@@ -53,7 +53,7 @@ pub(in crate::accounting) async fn push_on(context: Context, term: LeadershipTer
     let key = settings.cdr_push_key_bytes().map(|key| key.to_vec()).unwrap_or_default();
     let billing = match CdrPush::new(&settings.cdr_push_url, key, PUSH_TIMEOUT) {
         Ok(billing) => billing,
-        Err(error) => return tracing::error!(%error, "an HTTP client cannot be made"),
+        Err(error) => return tracing::error!(%error, "cannot create an HTTP client"),
     };
     let (mut changes, random, mut failures) = (Changes::of(&context), context.seams.random.fork("CDR push"), 0);
     loop {
@@ -62,7 +62,7 @@ pub(in crate::accounting) async fn push_on(context: Context, term: LeadershipTer
             changes.next().await;
         } else if let Err(error) = push(&context, &term, &billing, pushed + 1).await {
             failures += 1;
-            tracing::warn!(%error, file = pushed + 1, failures, "billing has not taken a CDR file");
+            tracing::warn!(%error, file = pushed + 1, failures, "billing did not accept a CDR file");
             context.seams.clock.sleep(PUSH_BACKOFF.pause(failures, &*random)).await;
         } else {
             failures = 0;

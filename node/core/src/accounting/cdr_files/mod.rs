@@ -55,7 +55,7 @@ async fn rendered_in_background(context: &Context, number: u64) -> Result<Render
     journal::wait_for(context, CDR_FILES, number).await?;
     let history = context.replica.history().clone();
     let file = context.seams.spawner.long_work("CDR files", move || bytes_of(&history, number)).await;
-    let file = file.ok_or_else(|| RequestError::Unavailable("the node stops".to_owned()))??;
+    let file = file.ok_or_else(|| RequestError::Unavailable("the node is shutting down".to_owned()))??;
     Ok(last.insert(file).clone())
 }
 

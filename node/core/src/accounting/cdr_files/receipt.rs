@@ -45,7 +45,7 @@ pub async fn record(
     let mismatch = match out_of_range {
         _ if receipt.province != header.province.code() => fault(1, "province", format!("this is {}", header.province)),
         _ if receipt.file_number != number => fault(1, "file_number", format!("it was sent for file {number}")),
-        _ if receipt.sha256 != rendered.sha256 => fault(1, "sha256", "the file has another SHA-256".to_owned()),
+        _ if receipt.sha256 != rendered.sha256 => fault(1, "sha256", "the SHA-256 does not match the file".to_owned()),
         _ if counted != Some(header.records) => {
             fault(1, "accepted", format!("the file has {} records", header.records))
         }

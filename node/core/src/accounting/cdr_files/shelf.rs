@@ -19,7 +19,7 @@ pub(in crate::accounting) async fn on_disk<R: Send + 'static>(
         .spawner
         .blocking("accounting files", work)
         .await
-        .unwrap_or_else(|| Err(io::Error::other("the node stops")))
+        .unwrap_or_else(|| Err(io::Error::other("the node is shutting down")))
 }
 
 /// Writes a file atomically and durably: it is never visible in part, even after a power failure (accounting 1.5).

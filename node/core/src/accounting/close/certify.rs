@@ -35,7 +35,7 @@ impl Stage for Certifying {
         let Some(day) = next.map(|row| row.cut.day) else { return Ok(StepOutcome::Idle) };
         let Some(key) = AccountingKey::of(&closer.context.settings) else {
             if !std::mem::replace(&mut self.has_warned, true) {
-                tracing::warn!("without accounting.sign_key days stay netted, and get no certificate");
+                tracing::warn!("accounting.sign_key is not set; netted days cannot be certified");
             }
             return Ok(StepOutcome::Idle);
         };
@@ -79,9 +79,10 @@ pub async fn countersign(
         && payload["province"] == province.to_string().as_str()
         && province != context.province;
     if !is_its_own {
-        return Err(malformed("payload", "must be of the province that asks, and signed by it alone"));
+        return Err(malformed("payload", "must belong to the requesting province and have only its signature"));
     }
-    let day = payload["day"].as_str().and_then(|day| day.parse().ok()).ok_or_else(|| malformed("payload", "no day"))?;
+    let day =
+        payload["day"].as_str().and_then(|day| day.parse().ok()).ok_or_else(|| malformed("payload", "invalid day"))?;
     let key = AccountingKey::of(&context.settings)
         .ok_or_else(|| RequestError::Unavailable("accounting.sign_key is not set".to_owned()))?;
 

@@ -42,7 +42,7 @@ impl Stage for Checking {
         }
         let due_at = |row: &&Day| self.failed.get(&row.cut.day).map_or(Duration::ZERO, |(_, next)| *next);
         let row = cut.into_iter().min_by_key(due_at).filter(|row| due_at(row) <= started);
-        let row = row.ok_or(StageError::For("a check of a day does not hold"))?;
+        let row = row.ok_or(StageError::For("a day-end check failed"))?;
         is_ready(&state, row, &history)?;
 
         let (day, before) = (row.cut.day, row.report.clone());
@@ -55,11 +55,11 @@ impl Stage for Checking {
             *next = now + RECHECK_BACKOFF.pause(*failures, &*seams.random).max((now - started) * DELAY_FACTOR);
         }
         if before.as_ref() == Some(&command.report) {
-            return Err(StageError::For("a check of a day does not hold"));
+            return Err(StageError::For("a day-end check failed"));
         }
         match failing {
             Some(check) => {
-                tracing::error!(alarm = "close_failed", %day, check = check.number, detail = check.detail, "a check does not hold");
+                tracing::error!(alarm = "close_failed", %day, check = check.number, detail = check.detail, "a check failed");
             }
             None => tracing::info!(%day, "the day is checked"),
         }

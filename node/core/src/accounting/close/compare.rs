@@ -209,7 +209,7 @@ async fn repair(
     let mut events = Vec::new();
     for event in unpaired {
         let whose = if event.is_theirs { Class::TheirsOnly } else { Class::OursOnly }.name();
-        tracing::error!(%peer, %day, id = %event.id, kind = event.kind.name(), amount = %event.amount, whose, "a line is on one side only");
+        tracing::error!(%peer, %day, id = %event.id, kind = event.kind.name(), amount = %event.amount, whose, "a clearing entry exists in only one province");
         // An event of 0 fen moves no money, and the domain rejects it.
         if events.len() < REPAIRS_MAX
             && event.amount.is_positive()

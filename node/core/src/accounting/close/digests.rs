@@ -190,7 +190,7 @@ pub async fn of_buckets(
     };
     each_event(context, (asking, day), Role::Asked, collect_entry).await?;
     if lines.len() as u64 > LINES_MAX {
-        let what = format!("these buckets have more than {LINES_MAX} lines; ask for fewer");
+        let what = format!("these buckets have more than {LINES_MAX} entries; request fewer buckets");
         return Err(RequestError::Malformed { code: "out_of_range", field: "n", what });
     }
     Ok(BucketLines { lines })

@@ -79,9 +79,9 @@ enum StageError {
     For(&'static str),
     #[error(transparent)]
     Peer(#[from] PeerError),
-    #[error("province {0} has answered with status {1}")]
+    #[error("province {0} responded with status {1}")]
     Answered(ProvinceId, u16),
-    #[error("the answer of province {0} is not understood")]
+    #[error("invalid response from province {0}")]
     NotUnderstood(ProvinceId),
     #[error("refused: {}", .0.code())]
     Refused(Refusal),
@@ -136,7 +136,7 @@ impl Closer {
                 Err(why) => {
                     attempts += 1;
                     if attempts == QUIET_ATTEMPTS {
-                        tracing::warn!(stage = S::NAME, %why, "the day-end close waits");
+                        tracing::warn!(stage = S::NAME, %why, "the day-end close is blocked");
                     }
                     let pause = self.context.seams.clock.sleep(backoff.pause(attempts, &*self.context.seams.random));
                     tokio::select! {

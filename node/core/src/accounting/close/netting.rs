@@ -128,7 +128,7 @@ impl Stage for Posting {
         } else if closer.is_alone() {
             if closer.read(|state| state.pair_days().any(|(_, of, _)| of <= day)) {
                 return Err(StageError::For(
-                    "the day has lines with other provinces, and no national platform is connected",
+                    "the day has clearing entries with other provinces, but no national platform is connected",
                 ));
             }
             Some(PostPositions { day, peers: Vec::new(), positions: Vec::new() })

@@ -76,8 +76,8 @@ pub static REPORTS: &[Report] = &[
     report("fees", "手续费收入", "Fees by SP and product", Source::Summed(of_records::fees), "sp_id sp_name product_id title sales_fen back_fen fees_fen"),
     report("channel-costs", "通道成本", "Channel costs", Source::Rows(of_rows::channel_costs), "day counterparty run_id lines sum_fen fees_fen"),
     report("turnover", "交易额统计", "Turnover", Source::Summed(of_records::turnover), "application channel home serving account_kind charges charged_fen back_fen"),
-    report("settlement-time", "结算时限", "Settlement time kept or missed", Source::Rows(of_rows::settlement_time), "settlement_id counterparty upto_day status payout_fen expected_fen due_on paid_on time_limit"),
-    report("refund-time", "退款时限", "Refunds within their time", Source::Listed(of_records::refund_time), "refund_id order_id source amount_fen asked_at done_at seconds time_limit"),
+    report("settlement-time", "结算时限", "Settlement timeliness", Source::Rows(of_rows::settlement_time), "settlement_id counterparty upto_day status payout_fen expected_fen due_on paid_on time_limit"),
+    report("refund-time", "退款时限", "Refund timeliness", Source::Listed(of_records::refund_time), "refund_id order_id source amount_fen asked_at done_at seconds time_limit"),
     report("ageing", "挂账账龄", "Ageing of suspense", Source::Rows(of_rows::ageing), "counterparty age_days items debit_fen credit_fen"),
     report("tax-withheld", "代扣税款", "Tax withheld", Source::Listed(of_records::tax_withheld), "time day award_id tax_fen"),
 ];
@@ -113,7 +113,7 @@ impl Report {
             async move {
                 let Some(mut scan) = scan else { return Ok(None) };
                 let slice = spawner.long_work("report", move || scan.slice(&history).map(|has_more| (scan, has_more)));
-                let stops = || RequestError::Unavailable("the node stops".to_owned());
+                let stops = || RequestError::Unavailable("the node is shutting down".to_owned());
                 let (mut scan, has_more) = slice.await.ok_or_else(stops)??;
                 Ok(Some((scan.sheet.take(), has_more.then_some(scan))))
             }

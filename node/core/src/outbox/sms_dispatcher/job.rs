@@ -295,7 +295,7 @@ impl Desk {
             let result = centre.submit(handed).await;
             report.say(DeskMessage::Submitted(to, text, part, result));
         };
-        let task = Task::start(&self.context.seams, "text handed over", Box::pin(work));
+        let task = Task::start(&self.context.seams, "SMS submission", Box::pin(work));
         if let Some(job) = self.jobs.get_mut(&to) {
             job.phase = Phase::Submitting { task, again };
         }
@@ -322,7 +322,7 @@ impl Desk {
         // A rejected resubmission says nothing about the earlier attempt.
         let is_open = again && !matches!(result, Ok(Submitted::Taken(_)));
         if is_open || matches!(result, Err(Lost::Unknown)) {
-            tracing::info!(?to, again, result = label, "what became of a text is not known");
+            tracing::info!(?to, again, result = label, "the status of an SMS is unknown");
             job.doubt(Doubt::new(now));
             self.look(to);
             return;

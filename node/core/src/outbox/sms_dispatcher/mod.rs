@@ -201,7 +201,7 @@ fn listen(context: &Context, centre: &Arc<dyn MessageCentre>, myself: &ActorRef<
         }
     };
     let start = |name, work| Task::start(&context.seams, name, work);
-    [start("smpp inbound", Box::pin(inbound)), start("smpp line watch", Box::pin(connection))]
+    [start("smpp inbound", Box::pin(inbound)), start("smpp connection watcher", Box::pin(connection))]
 }
 
 impl Desk {
@@ -247,11 +247,11 @@ impl Desk {
         let work = async move {
             let recorded = leadership.record(record).await.map(drop);
             if let Err(error) = &recorded {
-                tracing::warn!(%error, "what became of texts is not recorded yet");
+                tracing::warn!(%error, "cannot record SMS statuses; retrying");
             }
             report.say(DeskMessage::Recorded(recorded.is_ok()));
         };
-        self.recording = Some(Task::start(&self.context.seams, "texts recorded", Box::pin(work)));
+        self.recording = Some(Task::start(&self.context.seams, "SMS status recording", Box::pin(work)));
     }
 
     /// Removes and returns the receipts that can be recorded, each with the message id from the SMSC's response.
@@ -330,7 +330,7 @@ impl Desk {
                     }
                     report.say(DeskMessage::WordsDone(number));
                 };
-                let task = Task::start(&self.context.seams, "words heard", Box::pin(work));
+                let task = Task::start(&self.context.seams, "inbound SMS", Box::pin(work));
                 self.inbound_tasks.insert(number, task);
             }
         }

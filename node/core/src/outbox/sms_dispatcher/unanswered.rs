@@ -79,7 +79,7 @@ impl Desk {
         };
         let wall = LogTime(self.context.seams.clock.wall_ms());
         if wall.ms_since(sent_at) >= self.context.settings.smpp.give_up_ms {
-            tracing::warn!(?to, "what became of a text will not be known");
+            tracing::warn!(?to, "the status of an SMS cannot be determined");
             self.settle(to, (text, part), PartNews::Unknown);
             return;
         }
