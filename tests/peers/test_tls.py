@@ -304,7 +304,7 @@ def test_operator_mistakes_are_refused_with_a_reason(request, trial):
         (f"ca crl import other-root/revoked.crl {here}", 2, "is not signed by 中国电信"),
         (f"join nation post/51.answer {here}", 2, "and this is province 44"),
         (f"join nation post/44.answer --root {'0' * 32} {here}", 2, "not that of --root"),
-        (f"join nation foreign/44.answer --key foreign/44.key {here}", 2, "its root is another"),
+        (f"join nation foreign/44.answer --key foreign/44.key {here}", 2, "its root differs"),
         (f"join nation stolen/44.answer --key stolen/44.key {here}", 2, "its CA is revoked"),
     ]
     for line, code, why in cases:

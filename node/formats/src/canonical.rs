@@ -102,7 +102,7 @@ pub(crate) fn read(file: &mut dyn Read, intake: &mut Intake<'_>) -> Result<(), R
             }
         };
         if text.ending != ending && text.ending != Ending::Missing {
-            intake.fault(Fault::new(at, "", "LF and CRLF are mixed: this line ends otherwise than the header"))?;
+            intake.fault(Fault::new(at, "", "LF and CRLF are mixed: this line's ending differs from the header's"))?;
         }
         if line.kind == "total" {
             if intake.is_valid() {
@@ -123,7 +123,7 @@ pub(crate) fn read(file: &mut dyn Read, intake: &mut Intake<'_>) -> Result<(), R
         intake.line(at, &Line { unreadable: unreadable.as_ref(), ..line })?;
     };
     if let Some(text) = lines.next()? {
-        return Err(Fault::new(text.number, "", "nothing may stand behind the total line").into());
+        return Err(Fault::new(text.number, "", "unexpected data after the total line").into());
     }
     if intake.is_valid() {
         balances.verify()?;
@@ -164,7 +164,7 @@ fn parse<'a>(text: &TextLine<'_>, fields: &'a mut Fields, numbering: &mut Number
     let word =
         |column: usize| Some(fields.get(column)).filter(|word| !word.is_empty()).ok_or_else(|| not(column, "a word"));
     let fen =
-        |column: usize| digits(fields.get(column)).ok_or_else(|| not(column, "fen in up to eighteen digits alone"));
+        |column: usize| digits(fields.get(column)).ok_or_else(|| not(column, "an amount in fen of up to 18 digits"));
     let (number, due) = (digits(fields.get(0)), numbering.last);
     if number != Some(due) {
         numbering.last = number.unwrap_or(due);
@@ -194,7 +194,7 @@ fn semantic_fault(at: u64, line: &Line<'_>) -> Option<Fault> {
     if !KINDS.contains(&line.kind) {
         Some(Fault::not(at, "kind", line.kind, "a kind of line"))
     } else if line.status == Status::Unknown {
-        Some(Fault::new(at, "status", "the status is none of done, failed and open"))
+        Some(Fault::new(at, "status", "the status must be done, failed or open"))
     } else if line.our_id.is_empty() && line.their_id.is_empty() && !KINDS_WITHOUT_ID.contains(&line.kind) {
         Some(Fault::new(at, "our_id", "the line has neither our id nor theirs"))
     } else {

@@ -23,7 +23,7 @@ pub enum ReadError {
     #[error("the file is incomplete: {0}")]
     Incomplete(Fault),
     /// `file_not_this_one`: a valid file for a different day or counterparty.
-    #[error("the file is another one: {0}")]
+    #[error("the file does not match: {0}")]
     NotThisOne(Fault),
     /// An I/O error. The file itself may be valid, so the read can be retried.
     #[error("the file could not be read: {0}")]

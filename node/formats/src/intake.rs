@@ -126,12 +126,13 @@ impl<'a> Intake<'a> {
     /// previous statement.
     pub(crate) fn of_day(&mut self, day: BusinessDay, line: u64, column: &str) -> Result<(), ReadError> {
         if day != self.expected.day {
-            let reason = format!("the file is of {day}, not of {}", self.expected.day);
+            let reason = format!("the file is for {day}, not {}", self.expected.day);
             return Err(ReadError::NotThisOne(Fault::new(line, column, reason)));
         }
         match (self.summary.opening_fen, self.expected.last_closing_fen) {
             (Some(opening), Some(last)) if opening != last => {
-                let reason = format!("it opens with {opening} fen, the statement before closed with {last}");
+                let reason =
+                    format!("the opening balance is {opening} fen, but the previous statement closed with {last}");
                 self.fault(Fault::new(0, "opening", reason))
             }
             _ => Ok(()),

@@ -64,7 +64,7 @@ impl Layout {
             ("encoding", encoding.is_some() && !matches!(format, Name::Table | Name::Mt940)),
         ];
         if let Some((key, _)) = unused.into_iter().find(|(_, unused)| *unused) {
-            return Err(LayoutError::new(key, "has no meaning in this format"));
+            return Err(LayoutError::new(key, "does not apply to this format"));
         }
         let (currency, encoding) = (currency.unwrap_or_else(|| "CNY".to_owned()), encoding.unwrap_or_default());
         if currency.len() != 3 || !currency.bytes().all(|byte| byte.is_ascii_uppercase()) {

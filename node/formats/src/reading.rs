@@ -65,7 +65,9 @@ fn by_format(layout: &Layout, file: &mut dyn table::File, intake: &mut Intake<'_
     let (bytes, bytes_max) = (file.seek(SeekFrom::End(0))?, intake.bounds.file_bytes_max);
     file.rewind()?;
     if bytes == 0 {
-        return Err(Fault::new(1, "", "the file has no bytes, which does not say that nothing happened").into());
+        return Err(
+            Fault::new(1, "", "the file is empty; a day without transactions still needs a complete file").into()
+        );
     }
     if bytes > bytes_max {
         return Err(Fault::new(0, "", format!("the file is longer than {bytes_max} bytes")).into());

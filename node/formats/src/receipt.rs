@@ -67,12 +67,12 @@ impl Receipt {
                             return Err(Fault::new(
                                 at,
                                 "rejected",
-                                format!("it says {stated}, but {found} are listed"),
+                                format!("the trailer states {stated}, but {found} are listed"),
                             ));
                         }
                     }
                     return match lines.next() {
-                        Some((at, _)) => Err(Fault::new(at, "", "nothing may stand behind the trailer")),
+                        Some((at, _)) => Err(Fault::new(at, "", "unexpected data after the trailer")),
                         None => Ok(receipt),
                     };
                 }

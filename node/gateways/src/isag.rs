@@ -123,7 +123,7 @@ fn write_notice(xml: &mut Written, notice: &Notice) {
 fn parse_response(bytes: &[u8]) -> Result<Vec<Answer>, NoAnswer> {
     let body = Envelope::read(bytes).map_err(NoAnswer::NotSoap)?.body;
     if body.name != format!("{NOTIFY}Response") {
-        return Err(NoAnswer::NotSoap(crate::soap::NotSoap::Shape("the answer is none to notices")));
+        return Err(NoAnswer::NotSoap(crate::soap::NotSoap::Shape("not a response to a delivery notification")));
     }
     let text_of = |answer: &Element, name| answer.child(name).and_then(Element::word).map(str::to_owned);
     let answers = body.named("answer").filter_map(|answer| {

@@ -176,7 +176,7 @@ impl IsagTexts {
                 match fault_scope(&code, variable) {
                     FaultScope::Message => Ok(Submitted::Refused(format!("{code} {variable}").trim_end().to_owned())),
                     FaultScope::Sender => {
-                        tracing::warn!(code, text, "the ISAG takes no texts of ours; they are tried again");
+                        tracing::warn!(code, text, "the ISAG rejects this sender; the SMS will be retried");
                         Ok(Submitted::Busy)
                     }
                     FaultScope::Unknown => Err(Lost::Unknown),

@@ -43,19 +43,19 @@ const IDLE_SP_CONNECTIONS_MAX: usize = 256;
 #[derive(Debug, thiserror::Error)]
 pub enum NoAnswer {
     /// The request timed out or the connection failed.
-    #[error("no answer")]
+    #[error("no response")]
     Silent(#[source] reqwest::Error),
     /// The response has a non-2xx status.
-    #[error("answered with HTTP status {0}")]
+    #[error("HTTP status {0}")]
     Status(u16),
     /// The response is not the expected JSON.
-    #[error("the answer cannot be understood")]
+    #[error("the response is not the expected JSON")]
     Garbage(#[source] serde_json::Error),
     /// The response is not the expected SOAP message.
-    #[error("the answer is no message")]
+    #[error("the response is not a valid SOAP message")]
     NotSoap(#[source] crate::soap::NotSoap),
     /// The response exceeds the size limit.
-    #[error("the answer is longer than {RESPONSE_BYTES_MAX} bytes")]
+    #[error("the response exceeds {RESPONSE_BYTES_MAX} bytes")]
     TooLong,
 }
 

@@ -67,7 +67,7 @@ impl<'a> Provider<'a> {
         let url = format!("{}/.well-known/openid-configuration", settings.issuer.trim_end_matches('/'));
         let document: Discovery = json(http.get(url)).await?;
         if document.issuer != settings.issuer {
-            return Err(format!("operator.oidc.issuer must be {:?}, as the provider has it", document.issuer).into());
+            return Err(format!("operator.oidc.issuer must be {:?}, the provider's issuer", document.issuer).into());
         }
         Ok(Self { settings, http, document })
     }
@@ -107,7 +107,7 @@ impl<'a> Provider<'a> {
         let Tokens { id_token } = json(request.form(&form)).await?;
         let header = jsonwebtoken::decode_header(&id_token)?;
         if !ALGORITHMS.contains(&header.alg) {
-            return Err(format!("{:?} is not taken for ID tokens", header.alg).into());
+            return Err(format!("{:?} is not accepted for ID tokens", header.alg).into());
         }
         let keys: JwkSet = json(self.http.get(&self.document.jwks_uri)).await?;
         let key = header.kid.map_or(keys.keys.first(), |id| keys.find(&id)).ok_or("the token's key is unknown")?;
@@ -117,7 +117,7 @@ impl<'a> Provider<'a> {
         rules.set_audience(&[client_id]);
         let claims = jsonwebtoken::decode::<Claims>(&id_token, &DecodingKey::from_jwk(key)?, &rules)?.claims;
         if claims.nonce != attempt.nonce || claims.azp.is_some_and(|party| party != *client_id) {
-            return Err("the token is of another sign-in".into());
+            return Err("the token belongs to another sign-in".into());
         }
         Ok(claims.sub)
     }

@@ -58,10 +58,10 @@ impl RailRequest {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Lost {
     /// The request certainly did not reach the peer.
-    #[error("it was not sent")]
+    #[error("the request was not sent")]
     NotSent,
     /// The request may have reached the peer.
-    #[error("nobody knows whether it arrived")]
+    #[error("the outcome of the request is unknown")]
     Unknown,
 }
 

@@ -176,7 +176,9 @@ impl RechargeRail {
             CallStep::Hold | CallStep::Take => {
                 let encrypted = request.pin.as_ref()?;
                 let pin = self.cipher.open_recharge(call.account, encrypted);
-                let pin = pin.inspect_err(|error| tracing::error!(call = %call.id, %error, "a card is not asked for"));
+                let pin = pin.inspect_err(
+                    |error| tracing::error!(call = %call.id, %error, "cannot build the request for a recharge card"),
+                );
                 (RechargeVerb::SetAside, Some(WirePin::new(pin.ok()?.reveal())))
             }
             CallStep::Capture | CallStep::Credit => (RechargeVerb::Use, None),

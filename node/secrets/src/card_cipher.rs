@@ -74,7 +74,7 @@ impl fmt::Debug for CardPin {
 
 /// Decryption failed: the value is corrupt, or was encrypted with another key or for another owner.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("what was sealed does not open with this node's key")]
+#[error("cannot decrypt with this node's key")]
 pub struct DoesNotOpen;
 
 /// Encrypts, decrypts and digests values with the vault key (XChaCha20-Poly1305, HMAC-SHA256).

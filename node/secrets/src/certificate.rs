@@ -62,10 +62,10 @@ pub struct Verified {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum CertificateFault {
     /// The certificate has no signature.
-    #[error("it has no signature")]
+    #[error("the certificate has no signature")]
     Unsigned,
     /// The payload is not valid base64url.
-    #[error("its payload is not base64url")]
+    #[error("the payload is not base64url")]
     Payload,
     /// The header of the signature with this number, counting from 1, is invalid.
     #[error("the header of signature {0} does not name EdDSA and an accounting key")]

@@ -135,10 +135,10 @@ impl TryCryptoRng for RngAdapter<'_> {}
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NotOpened {
     /// This node lacks the key version; another node may have it.
-    #[error("this node was started without seal key {0}")]
+    #[error("this node was started without password encryption key {0}")]
     KeyUnknown(u16),
     /// The ciphertext is corrupt, or bound to another payment.
-    #[error("not sealed for this payment")]
+    #[error("the password was not encrypted for this payment")]
     NotForThis,
 }
 

@@ -19,9 +19,9 @@ pub fn verify(key: &[u8], header: &str, now: u64, method: &str, target: &str, bo
     let (Some(("t", at)), Some(("v1", signature))) = (parts.next(), parts.next()) else {
         return Err("t=milliseconds,v1=HMAC-SHA256 in hex");
     };
-    let Ok(at) = at.parse::<u64>() else { return Err("t is no time") };
+    let Ok(at) = at.parse::<u64>() else { return Err("t is not a timestamp") };
     if at.abs_diff(now) > SIGNATURE_MS {
-        return Err("the time is not ours: more than five minutes apart");
+        return Err("the timestamp differs from the server's clock by more than five minutes");
     }
     let expected = signature_of(key, at, method, target, body);
     // `verify_slice` compares in constant time.

@@ -200,7 +200,7 @@ impl<S: Send + Sync> FromRequestParts<S> for DayParam {
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Refused> {
         let day = Path::<String>::from_request_parts(parts, state).await.ok().and_then(|day| day.parse().ok());
-        day.map(Self).ok_or_else(|| invalid("day: a date looks like 2026-11-23"))
+        day.map(Self).ok_or_else(|| invalid("day: expected a date such as 2026-11-23"))
     }
 }
 

@@ -358,7 +358,9 @@ async fn deliver_inbound(
 ) -> Response {
     match simulator.send_words(&msisdn, &words).await {
         Some(response) => Json(response).into_response(),
-        None => (StatusCode::CONFLICT, "start it with --node and --config, to bring words to a node").into_response(),
+        None => {
+            (StatusCode::CONFLICT, "start the simulator with --node and --config to send inbound SMS").into_response()
+        }
     }
 }
 
@@ -406,7 +408,8 @@ async fn send_from_handset(
         |simulator: &SmsSimulator| simulator.smsc.lock().inboxes.get(&msisdn).map_or(0, |inbox| inbox.received);
     let before = received(&simulator);
     if simulator.send_words(&msisdn, &SentWords { text: form.text, times: 1 }).await.is_none() {
-        return (StatusCode::CONFLICT, "start it with --node and --config, to bring words to a node").into_response();
+        return (StatusCode::CONFLICT, "start the simulator with --node and --config to send inbound SMS")
+            .into_response();
     }
     let replied = async {
         loop {

@@ -228,12 +228,12 @@ impl SpSimulator {
         self.sps.lock().values().fold((0, 0), |(all, repeated), sp| (all + sp.notices, repeated + sp.repetitions))
     }
 
-    /// Executes webhooks at `sp` and returns its results at once, whatever its latency.
+    /// Executes webhooks at `sp` and returns its results at once, ignoring its latency.
     pub fn execute(&self, sp: &str, notices: &[wire::Notice]) -> Vec<wire::Answer> {
         self.take(sp, &Vec::from_iter(notices.iter().map(Notice::from))).results()
     }
 
-    /// Returns the status of a bill at `sp`, whatever its mode.
+    /// Returns the status of a bill at `sp`, ignoring its mode.
     #[must_use]
     pub fn bill_status(&self, sp: &str, number: &str) -> BillAnswer {
         if let Some(fixed) = self.bills.lock().get(number) {
@@ -323,7 +323,7 @@ enum WebhookBody {
     Bill { bill_query: BillQuery },
 }
 
-/// The fields of a webhook that an SP acts on.
+/// The fields of a webhook that an SP uses.
 #[derive(Debug, Clone, Deserialize)]
 struct Notice {
     notice_id: String,

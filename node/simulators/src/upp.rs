@@ -2,7 +2,7 @@
 //! to its scenario, and receives webhooks.
 //!
 //! ```text
-//!  tester ─▶ POST /simulator/upp/orders/{number}/{verb} ─signed─▶ a node, with failover ─▶ its response
+//!  tester ─▶ POST /simulator/upp/orders/{number}/{operation} ─signed─▶ a node, with failover ─▶ its response
 //!  node ─▶ POST /upp/v1/notices ─▶ recorded, deduplicated by id
 //!  paid ─▶ delivery: confirmed, immediately or late; never; or refused by the SP, and reversed
 //! ```
@@ -195,7 +195,7 @@ impl UppSimulator {
             .route("/simulator/upp", get(show))
             .route("/simulator/upp/delivery", put(deliver))
             .route("/simulator/upp/orders/{number}", get(show_order))
-            .route("/simulator/upp/orders/{number}/{verb}", post(errand))
+            .route("/simulator/upp/orders/{number}/{operation}", post(errand))
             .with_state(self.clone());
         self.temper
             .router("/simulator/upp")
@@ -215,7 +215,7 @@ impl UppSimulator {
             "query" => ("GET", format!("/v1/upp/payments/{number}?msisdn={msisdn}")),
             "reversal" | "confirmation" => ("POST", format!("/v1/upp/payments/{number}/{operation}")),
             "refund" => ("POST", format!("/v1/upp/payments/{number}/refunds")),
-            _ => return Err("a verb is payment, query, reversal, refund or confirmation"),
+            _ => return Err("the operation must be payment, query, reversal, refund or confirmation"),
         };
         let mut body = errand.body;
         if operation == "payment" {
@@ -276,7 +276,7 @@ impl UppSimulator {
             let run: std::pin::Pin<Box<dyn Future<Output = _> + Send>> =
                 Box::pin(async move { upp.run_with_retries(&number, operation, body).await });
             if let Err(what) = run.await {
-                tracing::error!(what, "a delivery came to nothing");
+                tracing::error!(what, "cannot report a delivery result");
             }
         });
     }

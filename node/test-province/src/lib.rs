@@ -150,7 +150,7 @@ impl Trial {
             (Arc::new(FakeHome::default()), Arc::new(SmsSimulator::default()), Arc::new(SpSimulator::default()));
         let commands = Arc::new(CommandCount::default());
         let outside = Outside { observer: Some(commands.clone()), ..outside(&peers, &smsc, &sps) };
-        let fatal = Arc::new(|why: String| panic!("the replica must not go on: {why}"));
+        let fatal = Arc::new(|why: String| panic!("fatal replica error: {why}"));
         let context = Box::pin(context(settings, seams, &outside, fatal)).await.unwrap();
         let mut status = context.replica.watch();
         tokio::time::timeout(TIMEOUT, status.wait_for(|status| status.role == Role::Leader)).await.unwrap().unwrap();
@@ -181,7 +181,7 @@ impl Trial {
     /// Advances time by two hours and waits until all orders and stored responses are evicted.
     pub async fn cool_down(&self) {
         self.later(2 * 3_600_000).await;
-        self.until("rows have left", |state| {
+        self.until("rows are evicted", |state| {
             (state.row_counts().orders + state.cold_counts().hot_answers == 0).then_some(())
         })
         .await;
@@ -190,7 +190,7 @@ impl Trial {
     /// Starts the node's actors.
     pub async fn actors(&self) -> Tree {
         let outside = outside(&self.peers, &self.smsc, &self.sps);
-        let fatal = Arc::new(|why: String| panic!("the actors must not end: {why}"));
+        let fatal = Arc::new(|why: String| panic!("fatal actor error: {why}"));
         Tree::start(&self.context, &outside, fatal).await.unwrap()
     }
 
@@ -198,7 +198,7 @@ impl Trial {
     pub async fn actors_with(&self, open: OpenCentre) -> Tree {
         let mut outside = outside(&self.peers, &self.smsc, &self.sps);
         outside.centre = Some(open);
-        let fatal = Arc::new(|why: String| panic!("the actors must not end: {why}"));
+        let fatal = Arc::new(|why: String| panic!("fatal actor error: {why}"));
         Tree::start(&self.context, &outside, fatal).await.unwrap()
     }
 
@@ -310,7 +310,7 @@ impl Trial {
                 changes.changed().await.unwrap();
             }
         };
-        tokio::time::timeout(TIMEOUT, wait).await.unwrap_or_else(|_| panic!("never came: {what}"))
+        tokio::time::timeout(TIMEOUT, wait).await.unwrap_or_else(|_| panic!("timed out waiting for: {what}"))
     }
 
     /// Stops the replica and all tasks, and returns the data directory.
@@ -388,7 +388,7 @@ pub async fn eventually(what: &str, mut condition: impl FnMut() -> bool) {
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
     };
-    tokio::time::timeout(TIMEOUT, wait).await.unwrap_or_else(|_| panic!("never happened: {what}"));
+    tokio::time::timeout(TIMEOUT, wait).await.unwrap_or_else(|_| panic!("timed out waiting for: {what}"));
 }
 
 pub fn range(prefix: u32, province: u8) -> NumberRange {

@@ -203,7 +203,7 @@ impl FakeHome {
                     account_id: "A20260101120000000-51-00001".into(),
                 }),
             },
-            other => panic!("nobody asks that: {other:?}"),
+            other => panic!("unexpected request: {other:?}"),
         }
     }
 }

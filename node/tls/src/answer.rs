@@ -27,10 +27,10 @@ impl Answer {
     /// Fails if a part is missing or not signed by the bundled root, or the bundle is for another province or key.
     pub fn from_pem(text: &str, key: &ProvinceKey) -> Result<Self, TlsError> {
         let Ok([ca, root]) = <[_; 2]>::try_from(Certificate::all_in(text)?) else {
-            return Err(TlsError::new("it must have two certificates, the province's CA and the root"));
+            return Err(TlsError::new("must contain two certificates: the province's CA and the root"));
         };
         if ca.fields().verify_signature(Some(root.fields().public_key())).is_err() {
-            return Err(TlsError::new("the CA in it is not signed by the root in it"));
+            return Err(TlsError::new("the CA certificate is not signed by the included root"));
         }
         if ca.province() != Some(key.province) {
             return Err(TlsError::new(format!("it is for {}, and this is province {}", ca.subject, key.province)));

@@ -1,4 +1,4 @@
-//! Server TLS at the doors for callers, and its client for the command line.
+//! Server TLS for the listeners that serve callers, and the matching client for the command line.
 
 use std::io;
 use std::sync::Arc;
@@ -20,18 +20,18 @@ use crate::rechecked::Rechecked;
 use crate::verifier::node_of;
 use crate::{ClientKind, Credentials, TlsError};
 
-/// The ALPN protocol by which a node asks for mutual TLS. Browsers are never asked for a certificate that way.
+/// ALPN protocol with which a node requests mutual TLS, so that browsers are never prompted for a certificate.
 pub(crate) const NODE_PROTOCOL: &[u8] = b"mpss-node";
 
-/// TLS at one door for callers.
+/// TLS handshake of one listener for callers.
 pub struct CallersDoor {
     /// The node's certificates.
     pub credentials: Arc<Credentials>,
-    /// Takes TLS 1.2 beside 1.3.
+    /// If `true`, TLS 1.2 is accepted as well as 1.3.
     pub takes_tls12: bool,
-    /// The kind of client certificates that it takes, and its demand for them.
+    /// The kind of client certificate accepted, and its verifier.
     pub clients: (ClientKind, ClientCertificate),
-    /// Bounds of its handshakes.
+    /// Limits of its handshakes.
     pub bounds: HandshakeBounds,
 }
 
@@ -72,13 +72,13 @@ impl Handshake for CallersDoor {
     }
 }
 
-/// The operator's own certificate, from a CA that browsers know; exchanged while the node runs.
+/// The operator's server certificate from a public CA. It can be replaced at run time.
 pub(crate) type ServerCertificate = Arc<arc_swap::ArcSwapOption<CertifiedKey>>;
 
-/// Reads `server.pem`: the chain, and its key.
+/// Parses `server.pem`: a certificate chain and its private key.
 pub(crate) fn server_certificate(text: &str) -> Result<Arc<CertifiedKey>, TlsError> {
     let chain = CertificateDer::pem_slice_iter(text.as_bytes()).collect::<Result<_, _>>().map_err(TlsError::new)?;
-    let key = PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|_| TlsError::new("it has no private key"))?;
+    let key = PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|_| TlsError::new("no private key found"))?;
     certified(chain, key)
 }
 
@@ -91,7 +91,7 @@ pub(crate) fn certified(
         .map_err(TlsError::new)
 }
 
-/// Shows the node's certificate for the province's own names, and the operator's for all others.
+/// Selects the node's certificate for the province's internal names, and the operator's for all others.
 #[derive(Debug)]
 pub(crate) struct ByName {
     pub(crate) domain: String,
@@ -106,11 +106,11 @@ impl ResolvesServerCert for ByName {
     }
 }
 
-/// A client for the node of `province` at `url`, which trusts the certificates in `ca` and shows `own` (certificate and key);
-/// and the URL to ask it by.
+/// Returns a client for the node of `province` at `url`, and the URL to use with it. The client trusts the certificates
+/// in `ca` and presents `own` (certificate and key).
 ///
 /// # Errors
-/// A URL that is not `https://host:port`; a `ca` without certificates.
+/// Fails if the URL is not `https://host:port` or `ca` contains no certificate.
 pub fn client_of(
     url: &str,
     province: ProvinceId,

@@ -90,9 +90,9 @@ fn common_name(name: &X509Name<'_>) -> String {
 
 /// Returns the contents of all PEM blocks with `label`. Fails if there is none.
 pub(crate) fn blocks(text: &str, label: &str) -> Result<Vec<Vec<u8>>, TlsError> {
-    let all = pem::parse_many(text).map_err(|error| TlsError::new(format!("it is no PEM file: {error}")))?;
+    let all = pem::parse_many(text).map_err(|error| TlsError::new(format!("not a PEM file: {error}")))?;
     let found: Vec<_> = all.into_iter().filter(|block| block.tag() == label).map(pem::Pem::into_contents).collect();
-    if found.is_empty() { Err(TlsError::new(format!("it has no block BEGIN {label}"))) } else { Ok(found) }
+    if found.is_empty() { Err(TlsError::new(format!("no BEGIN {label} block found"))) } else { Ok(found) }
 }
 
 pub(crate) fn block(label: &str, der: &[u8]) -> String {

@@ -141,7 +141,7 @@ impl Credentials {
         match (&mut answer, &old.answer) {
             (Some(new), Some(old)) if new.root.fingerprint == old.root.fingerprint => new.keep_newer(&old.revoked),
             (_, Some(_)) => {
-                let what = "it is gone or has another root; a node leaves its nation only by a restart";
+                let what = "missing or has a different root; restart the node to leave its national network";
                 return Err(TlsError::new(what).in_file(&self.folder.answer));
             }
             (_, None) => {}

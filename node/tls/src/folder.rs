@@ -41,7 +41,7 @@ impl Folder {
     pub fn read_key(&self) -> Result<ProvinceKey, TlsError> {
         read(&self.key, |text| match fs::metadata(&self.key).map_err(TlsError::new)?.mode() & 0o777 {
             mode if mode & 0o077 == 0 => ProvinceKey::from_pem(self.province, text),
-            mode => Err(TlsError::new(format!("it must be open to its owner alone (mode 600, not {mode:o})"))),
+            mode => Err(TlsError::new(format!("must be accessible only to its owner (mode 600, not {mode:o})"))),
         })
     }
 
@@ -77,7 +77,7 @@ impl Folder {
         if self.answer.exists() {
             let known = read(&self.answer, Certificate::all_in)?;
             if known.last().is_none_or(|root| root.fingerprint != answer.root.fingerprint) {
-                return Err(TlsError::new(format!("its root is another than that of {}", self.answer.display())));
+                return Err(TlsError::new(format!("its root differs from that of {}", self.answer.display())));
             }
             answer.keep_newer(&read(&self.answer, |text| RevocationList::from_pem(text, &answer.root))?);
             former = known.into_iter().next().filter(|ca| ca.fingerprint != answer.ca.fingerprint);
@@ -86,7 +86,7 @@ impl Folder {
             return Err(TlsError::new("its CA is revoked"));
         }
         if answer.ca.not_after < now {
-            return Err(TlsError::new("its CA has ended"));
+            return Err(TlsError::new("its CA has expired"));
         }
         if new_key.is_none() {
             return write(&self.answer, &answer.to_pem()).map(|()| answer);
@@ -104,7 +104,8 @@ impl Folder {
     /// # Errors
     /// Fails if the province has not joined a nation, if the list is not signed by the root, or on an I/O error.
     pub fn import_list(&self, list: &str) -> Result<Answer, TlsError> {
-        let no_root = || TlsError::new(format!("province {} has no root yet: first mpss join nation", self.province));
+        let no_root =
+            || TlsError::new(format!("province {} has no root yet: run mpss join nation first", self.province));
         let mut answer = self.read_answer(&self.read_key()?)?.ok_or_else(no_root)?;
         let list = RevocationList::from_pem(list, &answer.root)?;
         if list.number > answer.revoked.number {

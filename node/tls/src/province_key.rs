@@ -36,7 +36,7 @@ impl ProvinceKey {
     /// # Errors
     /// Fails if `text` is not an unencrypted private key.
     pub fn from_pem(province: ProvinceId, text: &str) -> Result<Self, TlsError> {
-        let key = KeyPair::from_pem(text).map_err(|_| TlsError::new("it is no private key in PEM"))?;
+        let key = KeyPair::from_pem(text).map_err(|_| TlsError::new("not a PEM private key"))?;
         Ok(Self { province, key })
     }
 
@@ -93,7 +93,7 @@ impl ProvinceKey {
         (now, days): (i64, u16),
     ) -> Result<Zeroizing<String>, TlsError> {
         let (names, uses) = ([format!("{name}{}", kind.suffix(self.province))], [ExtendedKeyUsagePurpose::ClientAuth]);
-        DnsName::try_from(names[0].as_str()).map_err(|_| TlsError::new(format!("{} is no DNS name", names[0])))?;
+        DnsName::try_from(names[0].as_str()).map_err(|_| TlsError::new(format!("{} is not a DNS name", names[0])))?;
         if let Some(request) = request {
             let key = CertificateSigningRequestParams::from_pem(request).map_err(TlsError::new)?.public_key;
             return Ok(self.issue(&names, &uses, &key, (now, days))?.to_pem().into());
@@ -133,7 +133,7 @@ impl Request {
     /// Fails if the request is malformed, is not signed by its own key, or names no province.
     pub fn from_pem(text: &str) -> Result<Self, TlsError> {
         let read = CertificateSigningRequestParams::from_pem(text)
-            .map_err(|error| TlsError::new(format!("it is no certificate request: {error}")))?;
+            .map_err(|error| TlsError::new(format!("not a certificate request: {error}")))?;
         let province = match read.params.distinguished_name.get(&DnType::CommonName) {
             Some(DnValue::Utf8String(name)) => province_of(name),
             _ => None,

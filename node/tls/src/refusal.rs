@@ -42,7 +42,7 @@ impl Refusals {
 pub(crate) enum WrongName {
     #[error("the certificate does not name exactly one node")]
     NotANode,
-    #[error("the certificate is that of another province")]
+    #[error("the certificate belongs to another province")]
     OtherProvince,
 }
 

@@ -53,7 +53,7 @@ impl Root {
         let key = encrypted.decrypt(passphrase).ok().and_then(|key| KeyPair::try_from(key.as_bytes()).ok());
         let key = key.ok_or_else(|| TlsError::new("the passphrase is wrong"))?;
         if fingerprint(&key.subject_public_key_info()) != certificate.fingerprint {
-            return Err(TlsError::new("it is the key of another root"));
+            return Err(TlsError::new("the key belongs to another root"));
         }
         let issuer = Issuer::from_ca_cert_der(&certificate.der, key).map_err(TlsError::new)?;
         Ok(Self { certificate, revoked, issuer })

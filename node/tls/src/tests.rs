@@ -220,7 +220,7 @@ async fn node_renews_certificate_despite_corrupt_files() {
     nation.go_to_day(20);
     assert_eq!(one.refresh(false), Ok(true));
     write(&folder.key, "").unwrap();
-    assert!(two.refresh(false).unwrap_err().to_string().ends_with("44.key: it is no private key in PEM"));
+    assert!(two.refresh(false).unwrap_err().to_string().ends_with("44.key: not a PEM private key"));
     nation.go_to_day(31);
     assert_eq!(connect_pair(&two, &one).await.err(), None);
     assert_eq!(connect_pair(&unrenewed, &one).await.err(), Some("expired"));
@@ -298,7 +298,7 @@ fn tampered_or_mismatched_bundle_is_rejected() {
         (padded_ca, "a certificate is damaged"),
         (answer(&nation.province(51)), "it is for 51.mpss.internal, and this is province 44"),
         (answer(&nation.province(44)), "it is for key "),
-        (Answer { root: elsewhere.root.certificate, ..answer(&folder) }, "the CA in it is not signed"),
+        (Answer { root: elsewhere.root.certificate, ..answer(&folder) }, "the CA certificate is not signed"),
         (Answer { revoked: elsewhere.root.revoked, ..answer(&folder) }, "the revocation list is not signed"),
     ] {
         let error = Answer::from_pem(&wrong.to_pem(), &folder.read_key().unwrap()).unwrap_err().to_string();

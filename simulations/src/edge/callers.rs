@@ -99,22 +99,22 @@ impl Caller {
             let request_outcome = match request_outcome::of(self.http.send(&url, call, timeout).await) {
                 Ok(request_outcome) => request_outcome,
                 Err(what) => {
-                    self.scene.violated("one fate", format!("{key}: {what}"));
+                    self.scene.violated("unambiguous outcome", format!("{key}: {what}"));
                     return Ended::Gone { unknown: true };
                 }
             };
-            self.scene.count("tries");
+            self.scene.count("attempts");
             let backoff_min = match &request_outcome {
                 RequestOutcome::Answer(reply) => {
                     if attempts > 1 && unknown {
-                        self.scene.count("answers after unknown");
+                        self.scene.count("responses after an unknown outcome");
                     }
                     self.check_response_time(key, calm, start, short_timeout);
                     self.scene.tell(now(), &format!("{key}: {} after {attempts}", reply.status));
                     return Ended::Answered(reply.clone());
                 }
                 RequestOutcome::Refused(seconds) => {
-                    self.scene.count("refused with a time to come again");
+                    self.scene.count("retryable rejections");
                     seconds * 1_000
                 }
                 RequestOutcome::Unknown => {
@@ -126,21 +126,21 @@ impl Caller {
             let gives_up =
                 policy == Patience::Believing && matches!(request_outcome, RequestOutcome::Refused(_)) && !unknown;
             if gives_up {
-                self.scene.count("callers who believed that nothing was done");
+                self.scene.count("clients that gave up after a rejection");
             }
             if gives_up || policy == Patience::OneTry {
-                self.scene.count("callers gone for ever");
-                self.scene.tell(now(), &format!("{key}: its caller has gone, unknown: {unknown}"));
+                self.scene.count("requests abandoned");
+                self.scene.tell(now(), &format!("{key}: abandoned, outcome unknown: {unknown}"));
                 return Ended::Gone { unknown };
             }
             if self.scene.until().is_some_and(|until| now() > until + FINAL_RESPONSE_TIMEOUT) {
-                self.scene.violated("answered in the end", format!("{key}: no answer after {attempts} tries"));
+                self.scene.violated("eventual response", format!("{key}: no final response after {attempts} attempts"));
                 return Ended::Gone { unknown: true };
             }
             let backoff = backoff_min + self.random.between(BACKOFF_MS.0, BACKOFF_MS.1);
             tokio::time::sleep(Duration::from_millis(backoff)).await;
         }
-        unreachable!("tries are not bounded");
+        unreachable!("the loop has no limit");
     }
 
     /// Checks the response time if no fault was active during the request. Misbehaving clients must not affect it.
@@ -148,10 +148,10 @@ impl Caller {
         if short_timeout || !calm.is_some_and(|calm| self.scene.still(calm)) {
             return;
         }
-        self.scene.count("answers while nothing was wrong");
+        self.scene.count("responses without faults");
         let took = now().saturating_sub(start);
         if took > RESPONSE_TIME_MAX {
-            self.scene.violated("answered meanwhile", format!("{key}: answered after {} ms", ms(took)));
+            self.scene.violated("prompt response", format!("{key}: response after {} ms", ms(took)));
         }
     }
 
@@ -227,8 +227,8 @@ impl Caller {
                 _ if !bought.is_empty() => {
                     let (province, order) = self.random.pick(&bought).clone();
                     let path = format!("/v1/orders/{order}/reversal");
-                    self.ask(province, &path, &key, &json!({ "reason": "buyer asked" }), policy).await;
-                    self.scene.count("reversals asked for");
+                    self.ask(province, &path, &key, &json!({ "reason": "requested by the buyer" }), policy).await;
+                    self.scene.count("reversals requested");
                 }
                 _ => {}
             }
@@ -248,13 +248,13 @@ impl Caller {
         // National products are ordered in the home province, all others in the province that sells them.
         let province = if goods.scope == "national" { subscriber.home } else { goods.province };
         let order = note_order(self.ask(province, "/v1/orders", key, &body, policy).await, subscriber, book)?;
-        self.scene.count("orders answered");
+        self.scene.count("orders placed");
         if self.random.happens(100_000) {
             let again = self.ask(province, "/v1/orders", key, &body, Patience::Endless).await;
             let again = note_order(again, subscriber, book);
-            self.scene.count("orders asked for twice");
+            self.scene.count("orders requested twice");
             if again.as_deref() != Some(order.as_str()) {
-                self.scene.violated("one effect", format!("{key}: order {order}, then {again:?}"));
+                self.scene.violated("exactly once", format!("{key}: order {order}, then {again:?}"));
             }
         }
         Some((serving_of(&order)?, order))
@@ -275,7 +275,7 @@ impl Caller {
             Ended::Answered(reply) => {
                 if let Some(id) = reply.body["transfer_id"].as_str() {
                     outcomes.transfers.insert(id.to_owned());
-                    self.scene.count("transfers answered");
+                    self.scene.count("transfers made");
                 }
             }
             Ended::Gone { unknown } => outcomes.transfers_open += usize::from(unknown),

@@ -96,7 +96,7 @@ impl Faults {
             self.crash(sim, machine, Duration::from_millis(random.between(200, 4_000)));
         }
         if random.happens(STOP) && self.machines[machine].is_up() {
-            self.record_fault(now, "processes stopped in order", &self.machines[machine].name.clone(), STORM);
+            self.record_fault(now, "graceful shutdowns", &self.machines[machine].name.clone(), STORM);
             self.machines[machine].stop();
             self.pending.push((now, Pending::Stopped(machine, now + STOP_MAX)));
         }
@@ -111,7 +111,7 @@ impl Faults {
                 self.pending.push((until, Pending::Repair(one, other)));
                 self.separated.insert(pair);
             } else if random.happens(ONE_WAY) {
-                self.record_fault(now, "partitions one way", &target, until - now);
+                self.record_fault(now, "one-way partitions", &target, until - now);
                 sim.partition_oneway(one.as_str(), other.as_str());
                 self.pending.push((until, Pending::RepairOneWay(one, other)));
                 self.separated.insert(pair);
@@ -124,14 +124,14 @@ impl Faults {
         }
         if random.happens(STALL) {
             let until = now + Duration::from_millis(random.between(300, 5_000));
-            self.record_fault(now, "disks that stand still", &self.machines[machine].name.clone(), until - now);
+            self.record_fault(now, "disk stalls", &self.machines[machine].name.clone(), until - now);
             self.machines[machine].stall(until);
         }
         if random.happens(LINK_CONDITIONS) {
             let latency = *random.pick(STORM_LATENCIES_MAX_MS);
             let breaks = *random.pick(BREAK_RATES);
-            let what = format!("ways up to {latency} ms, {breaks} of a million connections break");
-            self.record_fault(now, "changes of the weather", &what, STORM);
+            let what = format!("latency up to {latency} ms, {breaks} per million connections break");
+            self.record_fault(now, "link condition changes", &what, STORM);
             sim.set_max_message_latency(Duration::from_millis(latency));
             self.scene.set_breaks(breaks);
         }
@@ -144,7 +144,7 @@ impl Faults {
         self.scene.set_stormy(false);
         // Connections opened during the storm may still break.
         self.scene.trouble(sim.elapsed());
-        self.scene.tell(sim.elapsed(), "the storm is over");
+        self.scene.tell(sim.elapsed(), "the fault phase has ended");
     }
 
     /// Fixes the latency between `host` and the machines, so that misbehaving clients can check exact timeouts.
@@ -169,7 +169,7 @@ impl Faults {
         let torn = Crash::Torn(usize::try_from(random.below(4_096)).unwrap_or(0));
         let crash = *random.pick(&[Crash::Lost, Crash::Kept, torn]);
         if machine.held().is_some_and(|held| held.requests != [0; 3]) {
-            self.scene.count("crashes with requests under way");
+            self.scene.count("crashes with requests in flight");
         }
         self.record_fault(sim.elapsed(), "crashes", &format!("{} {crash:?}", machine.name), downtime);
         machine.gone();
@@ -190,7 +190,7 @@ impl Faults {
                 if !machine.is_up() && !sim.is_host_running(machine.name.as_str()) {
                     self.pending.push((now + Duration::from_millis(200), Pending::Start(at)));
                 } else if now > until {
-                    self.scene.violated("doors close", format!("{} does not stop", machine.name));
+                    self.scene.violated("listeners close", format!("{} does not stop", machine.name));
                 } else {
                     self.pending.push((now + Duration::from_millis(50), Pending::Stopped(at, until)));
                 }
@@ -218,6 +218,6 @@ impl Faults {
 
 impl std::fmt::Debug for Faults {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Faults").field("looks", &self.polls).finish_non_exhaustive()
+        f.debug_struct("Faults").field("polls", &self.polls).finish_non_exhaustive()
     }
 }

@@ -64,7 +64,7 @@ impl Http {
             Ok(PeerReply { status: parts.status.as_u16(), headers, body: body.to_bytes() })
         };
         tokio::time::timeout(deadline, exchange).await.unwrap_or_else(|_| {
-            self.scene.count("requests given up by their caller");
+            self.scene.count("client timeouts");
             Err(NoReply::Unknown)
         })
     }

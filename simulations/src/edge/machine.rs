@@ -155,7 +155,7 @@ impl Machine {
         self.scene.tell(now(), &format!("{} is up", self.name));
         tokio::select! {
             biased;
-            why = node.wait_fatal() => return Err(format!("{} must not go on: {why}", self.name).into()),
+            why = node.wait_fatal() => return Err(format!("{}: fatal error: {why}", self.name).into()),
             _ = stopped.wait_for(|stop| *stop) => {}
         }
         shutdown_sender.send_replace(true);
@@ -164,7 +164,7 @@ impl Machine {
         }
         node.shutdown().await;
         if let Some(held) = self.held().filter(|held| held.callers + held.provinces > 0) {
-            self.scene.violated("doors close", format!("{}: {held:?} after the doors closed", self.name));
+            self.scene.violated("listeners close", format!("{}: {held:?} after the listeners closed", self.name));
         }
         self.gone();
         self.scene.tell(now(), &format!("{} is down", self.name));

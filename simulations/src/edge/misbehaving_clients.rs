@@ -84,14 +84,14 @@ const ATTACKS: &[Attack] = &[
     ("slow headers", 4),
     ("silent connections", 2),
     ("idle connections", 3),
-    ("halves behind whole requests", 2),
+    ("partial pipelined requests", 2),
     ("slow bodies", 3),
     ("bodies cut off", 3),
     ("bodies longer than announced", 3),
     ("pipelined requests", 4),
     ("huge headers", 2),
     ("huge bodies", 3),
-    ("callers gone before the answer", 5),
+    ("disconnects before the response", 5),
 ];
 
 /// Attacks that delay other clients, and so run only during storms.
@@ -109,7 +109,7 @@ impl Rude {
             turn += 1;
             let machine = self.caller.random.pick(&self.machines).clone();
             let attack = self.draw();
-            let key = format!("rude-{number}-{turn}");
+            let key = format!("attack-{number}-{turn}");
             if self.run_attack(attack, &machine, &key).await.is_some() {
                 self.caller.scene.count(attack);
             }
@@ -126,7 +126,7 @@ impl Rude {
                 None => return attack,
             }
         }
-        unreachable!("less than all were drawn")
+        unreachable!("the draw is below the total weight")
     }
 
     /// Runs one attack. Returns `None` if it is inconclusive, for example because the process exited.
@@ -135,14 +135,14 @@ impl Rude {
             "slow headers" => self.slow_headers(machine, key).await,
             "silent connections" => self.silent(machine, key).await,
             "idle connections" => self.idle(machine, key).await,
-            "halves behind whole requests" => self.half(machine, key).await,
+            "partial pipelined requests" => self.half(machine, key).await,
             "slow bodies" => self.slow_body(machine, key).await,
             "bodies cut off" => self.body_cut_off(machine, key).await,
             "bodies longer than announced" => self.longer_body(machine, key).await,
             "pipelined requests" => self.pipelined(machine, key).await,
             "huge headers" => self.huge_headers(machine, key).await,
             "huge bodies" => self.huge_body(machine, key).await,
-            "callers gone before the answer" => self.gone(machine, key).await,
+            "disconnects before the response" => self.gone(machine, key).await,
             "crowds" => self.crowd(machine, key).await,
             "floods" => self.flood(machine, key).await,
             _ => self.deadline(machine, key).await,
@@ -180,7 +180,7 @@ impl Rude {
         let evictable = reply.is_none() && self.evictable(calm, wait).is_some();
         let closed = raw.closed(IDLE_MAX * 3, None).await;
         let holds = evictable || reply.is_some_and(|reply| reply.status == 200);
-        self.expect(&raw, "answered meanwhile", key, holds, "no answer")?;
+        self.expect(&raw, "prompt response", key, holds, "no response")?;
         let expected = HEADER_DEADLINE * (periods + 1) + IDLE_MAX;
         self.expect_closed_at(&raw, key, closed, expected, self.evictable(calm, expected))
     }
@@ -192,9 +192,9 @@ impl Rude {
         raw.write(&[HEALTH, b"GET /healthz HT"].concat()).await;
         let reply = raw.reply(SLACK).await;
         let closed = raw.closed(IDLE_MAX * 3, None).await;
-        self.expect(&raw, "answered meanwhile", key, reply.is_some_and(|reply| reply.status == 200), "no answer")?;
+        self.expect(&raw, "prompt response", key, reply.is_some_and(|reply| reply.status == 200), "no response")?;
         let holds = closed.is_some_and(|closed| closed <= HEADER_DEADLINE + IDLE_MAX + SLACK);
-        self.expect(&raw, "slow callers are cut", key, holds, &format!("cut after {:?} ms", closed.map(ms)))
+        self.expect(&raw, "slow clients are disconnected", key, holds, &format!("closed after {:?} ms", closed.map(ms)))
     }
 
     /// Sends a body that never ends. The response is 408 after the timeout, and nothing is applied.
@@ -220,8 +220,8 @@ impl Rude {
         let status = reply.as_ref().map(|reply| reply.status);
         let busy = status == Some(503) && self.caller.scene.calm(now()).is_none();
         let holds = status == Some(408) && took >= HEADER_DEADLINE && took <= HEADER_DEADLINE + SLACK;
-        let what = format!("a body that does not end was answered {status:?} after {} ms", ms(took));
-        self.expect(&raw, "slow callers are cut", key, holds || busy, &what)?;
+        let what = format!("an endless body got {status:?} after {} ms", ms(took));
+        self.expect(&raw, "slow clients are disconnected", key, holds || busy, &what)?;
         drop(raw);
         self.settle(machine, key).await;
         Some(())
@@ -246,10 +246,15 @@ impl Rude {
         raw.write(&[head, body].concat()).await;
         let first = raw.reply(RESPONSE_TIME_MAX).await;
         let closed = raw.closed(SLACK, None).await;
-        let checked =
-            self.expect(&raw, "one fate", key, first.is_some(), "the request before the rest was not answered");
-        let what = "what is no request left the connection open";
-        self.expect(&raw, "slow callers are cut", key, closed.is_some(), what);
+        let checked = self.expect(
+            &raw,
+            "unambiguous outcome",
+            key,
+            first.is_some(),
+            "no response to the request before the excess bytes",
+        );
+        let what = "a malformed request left the connection open";
+        self.expect(&raw, "slow clients are disconnected", key, closed.is_some(), what);
         let orders = [self.record(key, machine, first, Retry::Later)];
         self.settle_as(machine, key, &orders).await;
         checked
@@ -270,8 +275,8 @@ impl Rude {
         }
         let statuses: Vec<u16> = replies.iter().map(|reply| reply.status).collect();
         let holds = statuses.len() == 5 && [0, 2, 4].iter().all(|at| statuses[*at] == 200);
-        let what = format!("five requests were answered {statuses:?}");
-        let checked = self.expect(&raw, "one fate", key, holds, &what);
+        let what = format!("five requests got {statuses:?}");
+        let checked = self.expect(&raw, "unambiguous outcome", key, holds, &what);
         drop(raw);
         let orders = [1, 3].map(|at| self.record(key, machine, replies.get(at).cloned(), Retry::Later));
         self.settle_as(machine, key, &orders).await;
@@ -287,8 +292,8 @@ impl Rude {
         let closed = raw.closed(SLACK, None).await;
         // The response may be lost, because the socket is closed with unread input.
         let holds = closed.is_some() && reply.as_ref().is_none_or(|reply| reply.status == 431);
-        let what = format!("answered {:?}, closed: {}", reply.map(|reply| reply.status), closed.is_some());
-        self.expect(&raw, "slow callers are cut", key, holds, &what)
+        let what = format!("status {:?}, closed: {}", reply.map(|reply| reply.status), closed.is_some());
+        self.expect(&raw, "slow clients are disconnected", key, holds, &what)
     }
 
     /// Announces an oversized body, which is rejected either at once or after it is read.
@@ -307,8 +312,8 @@ impl Rude {
         let reply = raw.reply(SLACK * 2).await;
         let status = reply.map(|reply| reply.status);
         let busy = status == Some(503) && self.caller.scene.calm(now()).is_none();
-        let what = format!("a body of {bytes} bytes was answered {status:?}");
-        self.expect(&raw, "slow callers are cut", key, status == Some(413) || busy, &what)
+        let what = format!("a body of {bytes} bytes got {status:?}");
+        self.expect(&raw, "slow clients are disconnected", key, status == Some(413) || busy, &what)
     }
 
     /// Disconnects before the response, and retries later or never.
@@ -358,8 +363,8 @@ impl Rude {
         raw.write(HEALTH).await;
         let reply = raw.reply(SLACK).await;
         let holds = reply.is_some_and(|reply| reply.status == 200) && now().saturating_sub(start) <= limit;
-        let what = format!("no answer within {} ms {when}", ms(limit));
-        self.expect(&raw, "silent connections make room", key, holds, &what)
+        let what = format!("no response within {} ms {when}", ms(limit));
+        self.expect(&raw, "silent connections are evicted", key, holds, &what)
     }
 
     /// Sends more requests than the in-flight limit. The excess must be rejected at once and not applied.
@@ -446,7 +451,7 @@ impl Rude {
             && took <= given + SLACK;
         // Only a request that was never admitted may be reported as not applied.
         let busy = response.as_ref().is_some_and(|(status, _)| *status == 503) && took <= SLACK;
-        let what = format!("given {} ms, answered {response:?} after {} ms", given.as_millis(), ms(took));
+        let what = format!("deadline {} ms, got {response:?} after {} ms", given.as_millis(), ms(took));
         self.expect(&raw, "deadlines between provinces", key, holds || busy, &what)?;
         for _ in 0..2 {
             let (head, body) = change(&path, key, "", &message);
@@ -455,7 +460,7 @@ impl Rude {
             let kind = reply.as_ref().map(|reply| (reply.status, reply.body["result"]["kind"].clone()));
             let open = matches!(kind, None | Some((429 | 503 | 504, _)));
             let holds = kind == Some((200, Value::from("done")));
-            self.expect(&raw, "deadlines between provinces", key, holds || open, &format!("asked again: {kind:?}"))?;
+            self.expect(&raw, "deadlines between provinces", key, holds || open, &format!("retry: {kind:?}"))?;
         }
         Some(())
     }
@@ -472,7 +477,7 @@ impl Rude {
             Ok(RequestOutcome::Refused(_)) => Ended::Gone { unknown: false },
             Ok(RequestOutcome::Unknown) => Ended::Gone { unknown: retry == Retry::Never },
             Err(what) => {
-                self.caller.scene.violated("one fate", format!("{key}: {what}"));
+                self.caller.scene.violated("unambiguous outcome", format!("{key}: {what}"));
                 return None;
             }
         };
@@ -491,7 +496,7 @@ impl Rude {
         let ended = self.caller.ask(machine.province, "/v1/orders", key, &body, Patience::Endless).await;
         let order = note_order(ended, person, &self.book);
         if before.iter().flatten().any(|before| Some(before) != order.as_ref()) {
-            self.caller.scene.violated("one effect", format!("{key}: {before:?}, then {order:?}"));
+            self.caller.scene.violated("exactly once", format!("{key}: {before:?}, then {order:?}"));
         }
     }
 
@@ -520,8 +525,8 @@ impl Rude {
         let evictable = |closed: Duration| evictable.is_some_and(|until| closed <= until + SLACK);
         let not_early = |closed: Duration| closed + SLACK >= expected || evictable(closed);
         let holds = closed.is_some_and(|closed| not_early(closed) && closed <= expected + SLACK);
-        let what = format!("cut after {:?} ms, not {} ms", closed.map(ms), ms(expected));
-        self.expect(raw, "slow callers are cut", key, holds, &what)
+        let what = format!("closed after {:?} ms, not {} ms", closed.map(ms), ms(expected));
+        self.expect(raw, "slow clients are disconnected", key, holds, &what)
     }
 
     /// Reports a violation unless `holds`. Returns `None` without checking if the process has exited.

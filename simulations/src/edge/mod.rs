@@ -47,11 +47,11 @@ use misbehaving_clients::Rude;
 use scene::Scene;
 
 /// Hosts of well-behaved clients.
-const CLIENT_HOSTS: [&str; 2] = ["street-1", "street-2"];
+const CLIENT_HOSTS: [&str; 2] = ["clients-1", "clients-2"];
 /// Host of misbehaving clients.
-const MISBEHAVING_HOST: &str = "rude";
+const MISBEHAVING_HOST: &str = "misbehaving";
 /// Host that creates the test data.
-const SETUP_HOST: &str = "founder";
+const SETUP_HOST: &str = "setup";
 /// Number of concurrent misbehaving clients.
 const MISBEHAVING_CLIENTS: u64 = 6;
 /// Number of well-behaved subscribers per province.
@@ -153,7 +153,7 @@ fn simulate(plan: &EdgePlan, sim: &mut Sim<'_>, scene: &Scene, machines: &[Machi
     let book = Book::default();
     let fixtures = set_up(sim, scene, machines, &book)?;
     let begin = sim.elapsed();
-    scene.tell(begin, &format!("{} people, {} products", fixtures.people.len(), fixtures.goods.len()));
+    scene.tell(begin, &format!("{} subscribers, {} products", fixtures.people.len(), fixtures.goods.len()));
     scene.begin(begin + Duration::from_secs(plan.seconds));
     let ended = Arc::new(Mutex::new(0));
     let client_hosts: Vec<String> = CLIENT_HOSTS.iter().map(|host| (*host).to_owned()).collect();
@@ -182,11 +182,11 @@ fn simulate(plan: &EdgePlan, sim: &mut Sim<'_>, scene: &Scene, machines: &[Machi
             faults.look(sim, sim.elapsed() - begin);
         }
     }
-    scene.tell(sim.elapsed(), "everybody has gone");
+    scene.tell(sim.elapsed(), "the workload has ended");
     wait(sim, QUIET_MAX, "quiet", || oracle::open(machines))?;
-    scene.tell(sim.elapsed(), "it is quiet");
+    scene.tell(sim.elapsed(), "no work is open");
     wait(sim, EMPTY_MAX, "nothing leaks", || oracle::leaked(machines))?;
-    scene.tell(sim.elapsed(), "the doors are empty");
+    scene.tell(sim.elapsed(), "all connections are closed");
     oracle::judge(machines, &book, scene);
     Ok(())
 }
@@ -221,7 +221,7 @@ fn set_up(sim: &mut Sim<'_>, scene: &Scene, machines: &[Machine], book: &Book) -
     let (scene, book, done) = (scene.clone(), book.clone(), fixtures.clone());
     let provinces: Vec<_> = machines.iter().map(|machine| machine.province).collect();
     sim.client(SETUP_HOST, async move {
-        let random = scene.random.named("founder");
+        let random = scene.random.named("setup");
         let caller = Caller { http: Http::new(scene.clone()), scene, random };
         let mut fixtures = Fixtures::default();
         let numbers = national_plan();
@@ -242,10 +242,10 @@ fn set_up(sim: &mut Sim<'_>, scene: &Scene, machines: &[Machine], book: &Book) -
         *done.lock() = Some(fixtures);
         Ok(())
     });
-    let waiting = || if fixtures.lock().is_none() { vec!["the scene is not set".to_owned()] } else { Vec::new() };
+    let waiting = || if fixtures.lock().is_none() { vec!["setup has not finished".to_owned()] } else { Vec::new() };
     wait(sim, READY_MAX, "ready", waiting)?;
     let fixtures = fixtures.lock().take();
-    fixtures.ok_or_else(|| ("ready".to_owned(), "the scene is not set".to_owned()))
+    fixtures.ok_or_else(|| ("ready".to_owned(), "setup has not finished".to_owned()))
 }
 
 /// Starts the well-behaved clients of one host.
@@ -295,7 +295,7 @@ fn start_misbehaving_clients(
         let crowds = Arc::default();
         let tasks: Vec<_> = (0..MISBEHAVING_CLIENTS)
             .map(|number| {
-                let random = scene.random.named(&format!("rude {number}"));
+                let random = scene.random.named(&format!("misbehaving {number}"));
                 let caller = Caller { http: http.clone(), scene: scene.clone(), random };
                 let (machines, selves, book) = (machines.clone(), selves.clone(), book.clone());
                 tokio::spawn(Rude { caller, machines, selves, book, crowds: Arc::clone(&crowds) }.live(number))

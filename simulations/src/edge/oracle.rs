@@ -41,7 +41,7 @@ pub fn bounds(machines: &[Machine], full: &mut BTreeSet<ProvinceId>, scene: &Sce
         if held.callers < CONNECTIONS_MAX {
             full.remove(&machine.province);
         } else if full.insert(machine.province) {
-            scene.count("times every place was taken");
+            scene.count("times the connection limit was reached");
         }
     }
 }
@@ -120,12 +120,12 @@ impl Country {
                 ("transfers", &sent, &outcomes.transfers, outcomes.transfers_open),
             ] {
                 for lost in reported.difference(actual) {
-                    scene.violated("one effect", format!("{msisdn}: {lost} was answered and is not there"));
+                    scene.violated("exactly once", format!("{msisdn}: {lost} was reported but does not exist"));
                 }
                 let more: Vec<_> = actual.difference(reported).collect();
                 if more.len() > open {
-                    let what = format!("{msisdn}: {what} nobody was told of, with {open} outcomes open: {more:?}");
-                    scene.violated("one effect", what);
+                    let what = format!("{msisdn}: unreported {what}, with {open} unknown outcomes: {more:?}");
+                    scene.violated("exactly once", what);
                 }
             }
         }
@@ -140,11 +140,11 @@ impl Country {
                 _ => paid.is_empty(),
             };
             if !holds {
-                scene.violated("nothing half done", format!("order {id} is {}, paid {paid:?}", status.name()));
+                scene.violated("atomicity", format!("order {id} is {}, paid {paid:?}", status.name()));
             }
         }
         for order in self.paid.keys().filter(|order| !self.orders.contains_key(order)) {
-            scene.violated("nothing half done", format!("order {order} was paid and is not there"));
+            scene.violated("atomicity", format!("order {order} was paid but does not exist"));
         }
     }
 

@@ -30,17 +30,17 @@ pub fn of(reply: Result<Response, NoReply>) -> Result<RequestOutcome, String> {
     let code = reply.code().to_owned();
     let wrong = |what: &str| Err(format!("{} {code:?} {what}: {reply:?}", reply.status));
     match reply.status {
-        200..=299 | 404 | 413 | 422 if not_done || retry_after.is_some() => wrong("is decided and says that it is not"),
+        200..=299 | 404 | 413 | 422 if not_done || retry_after.is_some() => wrong("is final but marked retryable"),
         200..=299 | 404 | 413 | 422 => Ok(RequestOutcome::Answer(reply)),
         429 | 503 => match retry_after {
             Some(seconds) if not_done => Ok(RequestOutcome::Refused(seconds)),
-            Some(_) => wrong("does not say that nothing was done"),
-            None => wrong("does not say when to come again"),
+            Some(_) => wrong("is not marked as not applied"),
+            None => wrong("lacks Retry-After"),
         },
         // An incomplete body is never processed.
         408 if code == "body_incomplete" => Ok(RequestOutcome::Refused(0)),
-        504 if not_done => wrong("is unknown and says that it was not done"),
+        504 if not_done => wrong("is unknown but marked as not applied"),
         504 if code == "outcome_unknown" => Ok(RequestOutcome::Unknown),
-        _ => wrong("is no fate of a request that is well formed"),
+        _ => wrong("is not a valid response to a well-formed request"),
     }
 }

@@ -290,7 +290,7 @@ impl BankConnection {
                         sleep(latency).await;
                         late.add(answer);
                     });
-                    self.spawner.spawn("late answer", arrival);
+                    self.spawner.spawn("late response", arrival);
                 }
                 sleep((latency / 2).min(timeout)).await;
                 if late { Err(Lost::Unknown) } else { Ok(answer) }

@@ -126,7 +126,7 @@ impl SimUpp {
         let number = notice.order_number.clone();
         let mut orders = self.orders.lock();
         let inconsistency = match orders.get_mut(&number) {
-            None => Some(format!("{notice:?} is about an order that the UPP never took")),
+            None => Some(format!("{notice:?} names an unknown order")),
             Some(order) => match &mut order.notice {
                 Some((known, _)) if *known != notice => Some(format!("{known:?}, then {notice:?}")),
                 Some((_, times)) => {

@@ -1,4 +1,4 @@
-//! One home province, one subscriber with an account on the rail under test, and the peer behind it.
+//! Test fixture: a home province, one subscriber with an account on the rail under test, and the external system.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -44,7 +44,7 @@ pub(crate) enum Rail {
     Communication,
     BankRealTime,
     BankPreFreeze,
-    /// A virtual account that the UPP keeps.
+    /// A virtual account at the UPP.
     Upp,
 }
 
@@ -79,7 +79,7 @@ enum Peer {
     Upp(UppAccounts),
 }
 
-/// The scene of one case.
+/// The fixture of one case.
 pub(crate) struct Bench {
     pub(crate) state: State,
     pub(crate) rail: Rail,
@@ -99,7 +99,7 @@ pub(crate) struct Bench {
 
 pub(crate) type Check = Result<(), String>;
 
-/// Complains unless it holds.
+/// Returns an error with the given message unless the condition holds.
 pub(crate) fn ensure(holds: bool, complaint: impl FnOnce() -> String) -> Check {
     if holds { Ok(()) } else { Err(complaint()) }
 }
@@ -184,7 +184,7 @@ impl Bench {
                 let Outcome::Binding(id) =
                     self.apply(Verb::BindCard(command::BindCard { msisdn: msisdn(), card: *card, code: 1 }))
                 else {
-                    panic!("the subscriber is asked")
+                    panic!("the subscriber gets a confirmation request")
                 };
                 self.binding = Some(id);
                 Verb::ConfirmBinding(command::ConfirmBinding {
@@ -237,7 +237,7 @@ impl Bench {
         outcome
     }
 
-    /// The `n`-th payment of the case.
+    /// Returns the id of the `n`-th payment of the case.
     pub(crate) fn payment(n: u16) -> PaymentId {
         PaymentId::issue(LogTime(1_795_399_199_000), serving(), n)
     }
@@ -267,20 +267,20 @@ impl Bench {
         Box::new(PayRequest { account: AccountSelector::Id(self.account), ..*Self::request(n, Money::yuan(yuan)) })
     }
 
-    /// Asks for a payment; nothing is sent yet.
+    /// Requests a payment without sending its calls.
     pub(crate) fn begin_payment(&mut self, n: u16, yuan: i64) -> Outcome {
         let request = self.asked(n, yuan);
         self.apply(Verb::Pay(request))
     }
 
-    /// Asks for a payment and lets what is due happen.
+    /// Requests a payment and runs the calls that are due.
     pub(crate) fn pay(&mut self, n: u16, yuan: i64) -> Outcome {
         let outcome = self.begin_payment(n, yuan);
         self.drive();
         outcome
     }
 
-    /// Asks for a hold and lets what is due happen.
+    /// Requests a hold and runs the calls that are due.
     pub(crate) fn hold(&mut self, n: u16, yuan: i64) -> Outcome {
         let request = self.asked(n, yuan);
         let outcome = self.apply(Verb::Pay(Box::new(PayRequest { kind: command::PaymentKind::Hold, ..*request })));
@@ -329,7 +329,7 @@ impl Bench {
 
     /// Sets the faults of the peer's next requests.
     pub(crate) fn troubles(&self, next: &[Trouble]) {
-        // Later than anybody waits.
+        // Longer than any timeout.
         self.behave(Manner { next: next.to_vec(), late_ms: HOUR_MS, ..Manner::default() });
     }
 
@@ -342,25 +342,25 @@ impl Bench {
         }
     }
 
-    /// The peer does not answer at all.
+    /// Makes the peer lose all requests, or recover.
     pub(crate) fn dead(&self, dead: bool) {
         self.behave(Manner { dead, ..Manner::default() });
     }
 
-    /// The way to the peer is down: nothing is sent.
+    /// Disconnects or reconnects the link. While it is down, nothing is sent.
     pub(crate) fn down(&self, down: bool) {
         self.down.store(down, Ordering::SeqCst);
     }
 
-    /// The bank's day is over.
+    /// Performs the bank's day cut.
     pub(crate) fn cut_day(&self) {
         if let Peer::Bank(bank) = &self.peer {
             bank.host.lock().cut_day();
         }
     }
 
-    /// The bank replaces the card and says so; it may debit the new one in the other mode. Nothing where there is no
-    /// card.
+    /// Replaces the card at the bank and reports it to the province, with the given debit mode. Does nothing on other
+    /// rails.
     pub(crate) fn replace_card(&mut self, pre_freeze: bool) {
         let (Some(binding), Peer::Bank(bank)) = (self.binding, &self.peer) else { return };
         bank.host.lock().replace_card(TOKEN, NEW_TOKEN);
@@ -369,7 +369,7 @@ impl Bench {
         assert_eq!(outcome, Outcome::Binding(binding), "the card is changed");
     }
 
-    /// Money comes to the subscriber, at the peer.
+    /// Adds funds to the subscriber's account at the peer.
     pub(crate) fn becomes_rich(&mut self) {
         self.money += Money::yuan(1_000);
         match &self.peer {
@@ -395,7 +395,7 @@ impl Bench {
         }
     }
 
-    /// Available balance, where the money is.
+    /// Returns the available balance in the system that holds the money.
     pub(crate) fn spendable(&self) -> Money {
         match &self.peer {
             Peer::Nobody => self.account().available,
@@ -405,7 +405,7 @@ impl Bench {
         }
     }
 
-    /// Amount on hold, where the money is.
+    /// Returns the amount on hold in the system that holds the money.
     pub(crate) fn set_aside(&self) -> Money {
         match &self.peer {
             Peer::Nobody => self.account().held,
@@ -434,12 +434,12 @@ impl Bench {
         }
     }
 
-    /// A call of a payment, the newest of its step.
+    /// Returns the latest call of `step` for a payment.
     pub(crate) fn call(&self, n: u16, step: CallStep) -> Option<&mpss_domain::rails::call::Call> {
         self.state.calls_of(Self::payment(n)).filter(|call| call.step == step).last()
     }
 
-    /// What the books say of a line: credit less debit, in fen.
+    /// Returns the balance of a ledger account: credit minus debit, in fen.
     pub(crate) fn books(&self, name: &str) -> i128 {
         let balance = self.state.trial_balance();
         balance.lines.iter().filter(|line| line.name.starts_with(name)).map(|line| line.credit - line.debit).sum()
@@ -454,7 +454,7 @@ impl Bench {
         .collect()
     }
 
-    /// Marks what is due as sent, as a leader does, and gives what it would send now.
+    /// Marks the due calls as sent, as a leader does, and returns their requests.
     pub(crate) fn begin(&mut self) -> Vec<RailRequest> {
         let calls = self.due();
         if calls.is_empty() {
@@ -468,9 +468,9 @@ impl Bench {
             .collect()
     }
 
-    /// Sends what was begun; gives the answers without recording them.
+    /// Sends the requests and returns the responses without recording them.
     pub(crate) fn send(&self, begun: &[RailRequest]) -> Vec<CallAnswer> {
-        let gateway = self.gateway.as_ref().expect("only what is outside has calls");
+        let gateway = self.gateway.as_ref().expect("only external rails have calls");
         let answer = |request: &RailRequest| match request.call.phase {
             Phase::Asking => block_on(gateway.ask(request)),
             _ => block_on(gateway.send(request)),
@@ -478,7 +478,7 @@ impl Bench {
         begun.iter().map(|request| CallAnswer { call: request.call.id, answer: answer(request) }).collect()
     }
 
-    /// Lets everything happen that is due now.
+    /// Runs all calls that are due.
     pub(crate) fn drive(&mut self) {
         loop {
             let begun = self.begin();
@@ -494,20 +494,20 @@ impl Bench {
         }
     }
 
-    /// Time passes; what is due happens.
+    /// Advances time and runs the calls that become due.
     pub(crate) fn pass(&mut self, ms: u64) {
         self.now = self.now.plus_ms(ms);
         self.apply(Verb::Tick);
         self.drive();
     }
 
-    /// Time passes and nobody leads: nothing happens that a leader has to do.
+    /// Advances time without a leader, so that no call is sent.
     pub(crate) fn pass_without_leader(&mut self, ms: u64) {
         self.now = self.now.plus_ms(ms);
         self.apply(Verb::Tick);
     }
 
-    /// Time passes until nothing is open, at most a day and a half.
+    /// Advances time until no call is open, for at most a day and a half.
     pub(crate) fn settle(&mut self) {
         let end = self.now.plus_ms(36 * HOUR_MS);
         while self.now < end {
@@ -522,7 +522,7 @@ impl Bench {
         }
     }
 
-    /// After everything: nothing is open, and the peer has taken what the payments and the books say.
+    /// Checks the final state: no call is open, and the peer's debits match the payments and the ledger.
     pub(crate) fn is_consistent(&mut self) -> Check {
         self.settle();
         let open: Vec<_> = self.state.calls().filter(|call| !call.phase.is_final()).map(|call| call.phase).collect();
@@ -535,7 +535,7 @@ impl Bench {
                 }
                 PaymentStatus::Reserved if self.rail == Rail::BankRealTime => taken += payment.amount,
                 PaymentStatus::Reserved => held += payment.amount,
-                PaymentStatus::Pending => return Err("a payment is still asked for".into()),
+                PaymentStatus::Pending => return Err("a payment is still pending".into()),
                 _ => {}
             }
         }
@@ -547,9 +547,9 @@ impl Bench {
             .sum();
         if given_up == Money::ZERO {
             let gone = self.money - self.spendable() - self.set_aside();
-            ensure(gone == taken, || format!("{gone} is gone at the peer and {taken} was paid"))?;
+            ensure(gone == taken, || format!("the peer debited {gone}, but {taken} was paid"))?;
             let aside = self.set_aside();
-            ensure(aside == held, || format!("{aside} is set aside at the peer and {held} is held"))?;
+            ensure(aside == held, || format!("the peer reserves {aside}, but {held} is held"))?;
         }
         if self.is_outside() {
             let clearing = -self.books("rail_clearing");
@@ -560,12 +560,12 @@ impl Bench {
             })?;
             ensure(self.books("rail_returning") == 0, || "something is still returning in the books".into())?;
             let most = self.most_asked();
-            ensure(most <= 3, || format!("the peer was asked {most} times about one call"))?;
+            ensure(most <= 3, || format!("the peer got {most} queries about one call"))?;
         }
         Ok(())
     }
 
-    /// The most questions about one call that the peer has heard.
+    /// Returns the highest number of status queries that the peer received for one call.
     pub(crate) fn most_asked(&self) -> u32 {
         match &self.peer {
             Peer::Ismp(ismp) => ismp.book.lock().most_asked(),
@@ -574,7 +574,7 @@ impl Bench {
         }
     }
 
-    /// Texts to the subscriber so far that have these words.
+    /// Returns the number of SMS to the subscriber that contain the given text.
     pub(crate) fn told(&self, words: &str) -> usize {
         let texts = self.state.effects_from(EffectId(0)).filter_map(|row| match &row.effect {
             Effect::Sms { language, text, .. } => Some(text.render(*language)),

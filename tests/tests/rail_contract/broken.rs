@@ -1,4 +1,4 @@
-//! Gateways that are broken on purpose.
+//! Deliberately broken gateways.
 
 use std::sync::Arc;
 
@@ -11,19 +11,19 @@ use mpss_runtime::BoxFuture;
 /// A deliberate fault of a gateway.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Break {
-    /// No answer is taken for a refusal.
+    /// A timeout is reported as a refusal.
     SilenceIsRefusal,
-    /// No answer is taken for an approval.
+    /// A timeout is reported as an approval.
     SilenceIsApproval,
-    /// A refusal is taken for an approval.
+    /// A refusal is reported as an approval.
     RefusalIsApproval,
-    /// No answer is taken for "it was never sent".
+    /// A timeout is reported as not sent.
     SilenceIsNotSent,
     /// Retries use new idempotency keys.
     NewKeys,
-    /// What gives money back is said to be done and is not sent.
+    /// Calls that return money are reported as approved but never sent.
     NothingComesBack,
-    /// The amount of what a call is about is sent instead of the call's own.
+    /// The original call's amount is sent instead of the call's own.
     WrongAmount,
 }
 

@@ -1,11 +1,10 @@
-//! The rail contract: one suite over all five rails, with the real state machine, the real gateways and
-//! the simulated peers; time is moved by hand. And the proof that the suite sees a gateway that is
-//! broken.
+//! Contract tests of all five payment rails, with the real state machine, the real gateways, simulated peers and
+//! manually advanced time. One test shows that the suite detects broken gateways.
 //!
 //! ```text
-//!  case ─▶ Bench: State ─calls─▶ gateway ─▶ peer        what the subscriber's money did at the peer
-//!            ▲ verbs               │ answers            must be what the payments and the books say
-//!            └─────────────────────┘
+//!  case ─▶ State ─calls─▶ gateway ─▶ peer        the subscriber's balance at the peer
+//!            ▲ commands     │ responses          must match the payments and the ledger
+//!            └──────────────┘
 //! ```
 
 mod bench;
@@ -29,7 +28,7 @@ fn failures(rail: Rail, how: Option<Break>) -> Vec<String> {
 }
 
 #[test]
-fn the_suite_has_at_least_forty_cases_of_different_names() {
+fn suite_has_at_least_forty_distinct_cases() {
     let mut names: Vec<_> = cases::ALL.iter().map(|(name, _)| *name).collect();
     names.sort_unstable();
     names.dedup();
@@ -37,8 +36,8 @@ fn the_suite_has_at_least_forty_cases_of_different_names() {
 }
 
 #[test]
-#[expect(clippy::print_stdout, reason = "the table is what a reader wants to see")]
-fn every_rail_keeps_the_contract() {
+#[expect(clippy::print_stdout, reason = "the test prints a summary")]
+fn every_rail_satisfies_the_contract() {
     for rail in Rail::ALL {
         let failed = failures(rail, None);
         println!("{rail:?}: {} of {} cases hold", cases::ALL.len() - failed.len(), cases::ALL.len());
@@ -47,13 +46,13 @@ fn every_rail_keeps_the_contract() {
 }
 
 #[test]
-#[expect(clippy::print_stdout, reason = "the table is what a reader wants to see")]
-fn a_gateway_that_is_broken_is_found_out() {
+#[expect(clippy::print_stdout, reason = "the test prints a summary")]
+fn broken_gateway_is_detected() {
     for rail in Rail::OUTSIDE {
         for how in Break::ALL {
             let failed = failures(rail, Some(how));
             println!("{rail:?}, {how:?}: {} cases fail, such as {}", failed.len(), failed.first().map_or("", |f| f));
-            assert!(!failed.is_empty(), "{rail:?} with {how:?} passes for whole");
+            assert!(!failed.is_empty(), "{how:?} was not detected on {rail:?}");
         }
     }
 }

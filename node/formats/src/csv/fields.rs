@@ -62,7 +62,7 @@ impl Fields {
                 }
                 field.end = self.text.len();
                 if at < bytes.len() && bytes[at] != delimiter {
-                    return Err("text behind the closing quote");
+                    return Err("text after the closing quote");
                 }
             } else {
                 while at < bytes.len() && bytes[at] != delimiter {

@@ -49,14 +49,14 @@ impl Account {
 
     pub(super) fn open(&mut self, at: u64, column: &str, fen: i64, intake: &mut Intake<'_>) -> Result<(), ReadError> {
         if self.balance_fen.replace(fen.into()).is_some() {
-            return Err(Fault::new(at, column, "the page before has no closing balance").into());
+            return Err(Fault::new(at, column, "the previous page has no closing balance").into());
         }
         intake.summary.opening_fen.get_or_insert(fen);
         match intake.summary.closing_fen {
             Some(last) if last != fen => intake.fault(Fault::new(
                 at,
                 column,
-                format!("it opens with {fen} fen, the page before closed with {last}"),
+                format!("the opening balance is {fen} fen, but the previous page closed with {last}"),
             )),
             _ => Ok(()),
         }

@@ -71,7 +71,7 @@ pub(super) fn walk(
                 text.clear();
             }
             Event::End(_) => {
-                let (at, length) = open.pop().ok_or_else(|| fault("an end without a beginning"))?;
+                let (at, length) = open.pop().ok_or_else(|| fault("end tag without a start tag"))?;
                 each(Element { at, path: &path, text: text.trim(), currency: &currency })?;
                 path.truncate(length);
                 text.clear();
@@ -84,7 +84,7 @@ pub(super) fn walk(
             },
             Event::DocType(_) => return Err(fault("a document type is refused")),
             Event::Eof if rooted && open.is_empty() => return Ok(at),
-            Event::Eof => return Err(fault("the document ends before it is whole")),
+            Event::Eof => return Err(fault("unexpected end of document")),
             Event::Empty(_) | Event::Decl(_) | Event::PI(_) | Event::Comment(_) => {}
         }
         if open.is_empty() && !text.trim().is_empty() {

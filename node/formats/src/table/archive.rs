@@ -73,7 +73,7 @@ fn find(
 }
 
 fn damaged(error: impl std::fmt::Display) -> Fault {
-    Fault::new(0, "", format!("not a whole ZIP archive: {error}"))
+    Fault::new(0, "", format!("incomplete or invalid ZIP archive: {error}"))
 }
 
 /// File wrapper that records I/O errors, which the ZIP libraries would otherwise report as archive corruption.

@@ -121,7 +121,7 @@ fn walk(table: &Table, file: &mut dyn Read, bounds: Bounds, mut part: Part, each
                 continue;
             }
             (Part::Head, _) => return Err(Fault::new(at, "", "this is not the header that the layout expects").into()),
-            (Part::End, _) => return Err(Fault::new(at, "", "nothing may stand behind the totals").into()),
+            (Part::End, _) => return Err(Fault::new(at, "", "unexpected data after the totals").into()),
             (Part::Summary, None) => continue,
             (Part::Details | Part::Summary, Some(totals)) if totals.in_next_line => {
                 part = Part::Figures;

@@ -103,7 +103,7 @@ impl TcpBankLine {
     pub fn keep(options: LineOptions, wire: Arc<Wire>, seams: &Seams) -> Self {
         let shared = Arc::new(Shared::new(options.in_flight_max));
         let connector = Connector { shared: shared.clone(), options, wire, seams: seams.clone() };
-        let task = seams.spawner.spawn("bank line", Box::pin(async move { connector.run().await }));
+        let task = seams.spawner.spawn("bank connection", Box::pin(async move { connector.run().await }));
         Self { shared, clock: seams.clock.clone(), task }
     }
 
@@ -207,19 +207,19 @@ struct Connector {
 /// Why a connection was closed.
 #[derive(Debug, thiserror::Error)]
 enum Disconnect {
-    #[error("the connection broke")]
+    #[error("connection error")]
     Broken(#[from] io::Error),
     #[error("the bank closed the connection")]
     Closed,
-    #[error("what came cannot be understood: {0}")]
+    #[error("invalid frame: {0}")]
     Frame(#[from] super::iso8583::FrameError),
-    #[error("it could not be made in time")]
+    #[error("connection timed out")]
     Timeout,
-    #[error("the bank did not let us sign on: {0}")]
+    #[error("the bank rejected the sign-on: {0}")]
     SignOn(String),
-    #[error("a line test was not answered")]
+    #[error("echo test timed out")]
     EchoTimeout,
-    #[error("the bank asks for a new sign-on")]
+    #[error("the bank requires a new sign-on")]
     SignedOff,
 }
 
@@ -238,7 +238,7 @@ fn response_to(message: &Message) -> Option<Message> {
     let mut response = message.answer()?;
     if matches!(message.kind(), MessageType::NetworkRequest | MessageType::NetworkAdvice) {
         if let Ok(Some(code)) = message.network_code() {
-            tracing::info!(?code, "the bank tells of the network");
+            tracing::info!(?code, "network management message from the bank");
             metrics::counter!("mpss_bank_network_total", "code" => code.digits()).increment(1);
         }
         response.set_response_code(ResponseCode::APPROVED);
@@ -260,7 +260,7 @@ impl Connector {
             // Fail the requests in flight: their responses can no longer arrive.
             self.shared.waiting.lock().clear();
             if let Err(reason) = reason {
-                tracing::warn!(bank = self.options.address, ended = %reason, "the line to the bank is down");
+                tracing::warn!(bank = self.options.address, ended = %reason, "disconnected from the bank");
             }
             failures = failures.saturating_add(1);
             let backoff =
@@ -357,7 +357,7 @@ impl Connector {
             Came::Idle => return None,
             Came::Unusable(why) => {
                 // The message cannot be matched to a request, so that request times out.
-                tracing::error!(%why, "a message of the bank cannot be used");
+                tracing::error!(%why, "unusable message from the bank");
                 metrics::counter!("mpss_bank_unusable_total").increment(1);
                 return None;
             }

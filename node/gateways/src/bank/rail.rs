@@ -112,7 +112,7 @@ impl BankRail {
             Ok(message) => message,
             Err(error) => {
                 // For example, the card token is not a card number.
-                tracing::error!(call = %request.call.id, %error, "a call cannot be written down for the bank");
+                tracing::error!(call = %request.call.id, %error, "cannot encode a call for the bank");
                 return Answer::NotSent;
             }
         };
@@ -122,7 +122,7 @@ impl BankRail {
             Ok(response) if response.is_answer_to(&sent_call.message) => return self.interpret(&response, &sent_call),
             Ok(response) => {
                 // The keys match but the card or amount differs, so the outcome is unknown.
-                tracing::error!(call = %request.call.id, answer = ?response, "the bank answers something it was not asked");
+                tracing::error!(call = %request.call.id, answer = ?response, "the bank's response does not match the request");
                 Lost::Unknown
             }
             Err(lost) => lost,
@@ -144,13 +144,13 @@ impl BankRail {
     /// encoded, or the refusal for the bank's response code.
     pub async fn balance(&self, card: &Card, keys: Keys) -> Result<CardBalance, Refusal> {
         let request = self.balance_query(card, keys).map_err(|error| {
-            tracing::error!(%error, "a balance cannot be asked for");
+            tracing::error!(%error, "cannot encode a balance query");
             Refusal::CardUnusable
         })?;
         let query = request.clone();
         let response = self.link.exchange(request, BALANCE_TIMEOUT).await.map_err(|_| Refusal::RailUnavailable)?;
         if !response.is_answer_to(&query) {
-            tracing::error!(answer = ?response, "the bank answers something it was not asked");
+            tracing::error!(answer = ?response, "the bank's response does not match the request");
             return Err(Refusal::RailUnavailable);
         }
         let code = response.response_code().ok().flatten().ok_or(Refusal::RailUnavailable)?;
@@ -261,10 +261,10 @@ impl BankRail {
     fn interpret(&self, response: &Message, &SentCall { step, repeat, keys, .. }: &SentCall) -> Answer {
         let Ok(Some(code)) = response.response_code() else { return Answer::NoAnswer };
         if code.is_defective() {
-            tracing::warn!(%code, "the bank has done it and its books may differ");
+            tracing::warn!(%code, "the bank approved with a defect; its records may differ");
         }
         if code.is_security_alarm() {
-            tracing::error!(%code, "the bank asks for new keys");
+            tracing::error!(%code, "the bank requires new keys");
         }
         // A partial approval is treated as unknown, so that it is reversed.
         if code == ResponseCode::new(b"10").expect("two digits") {
@@ -277,7 +277,7 @@ impl BankRail {
                 None => Answer::Approved { reference },
             },
             Outcome::Declined if code.is_about_us() && !step.is_asked() => {
-                tracing::error!(%code, ?step, "the bank does not know us; what has to be done is sent again");
+                tracing::error!(%code, ?step, "the bank rejects our institution, terminal or merchant id; the call will be retried");
                 Answer::NoAnswer
             }
             // There is nothing to reverse, or it is already reversed.
@@ -369,7 +369,7 @@ fn key_of(keys: Keys) -> Option<(Stan, MonthDayTime)> {
 
 fn invalid_call_field(number: u8) -> FieldError {
     use super::iso8583::Problem;
-    FieldError { number, problem: Problem::Meaning("not what a call has") }
+    FieldError { number, problem: Problem::Meaning("invalid value in the call") }
 }
 
 /// Maps a response code to the refusal reported to the subscriber.

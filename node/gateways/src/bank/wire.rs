@@ -35,7 +35,7 @@ pub enum Unusable {
     #[error(transparent)]
     Frame(#[from] FrameError),
     /// The switch rejected and returned one of our messages.
-    #[error("sent back by the switch with code {0}")]
+    #[error("rejected by the switch with code {0}")]
     SentBack(String),
     /// The message cannot be decoded.
     #[error(transparent)]
@@ -63,7 +63,7 @@ pub enum WireError {
     #[error("setting rails.bank_mac_key: {0}")]
     Key(#[from] super::iso8583::KeyError),
     /// The named setting is not an institution code.
-    #[error("setting {0}: no institution code")]
+    #[error("setting {0}: not an institution code")]
     Institution(&'static str),
 }
 

@@ -28,21 +28,21 @@ pub(super) struct Session {
 /// Why a connection was closed.
 #[derive(Debug, thiserror::Error)]
 enum Disconnect {
-    #[error("the connection broke")]
+    #[error("connection error")]
     Broken(#[from] io::Error),
-    #[error("the centre closed the connection")]
+    #[error("the SMSC closed the connection")]
     Closed,
-    #[error("what came cannot be understood: {0}")]
+    #[error("invalid frame: {0}")]
     Frame(#[from] BadLength),
-    #[error("it could not be made in time")]
+    #[error("connection timed out")]
     Timeout,
-    #[error("the centre did not let us bind: {0}")]
+    #[error("the SMSC rejected the bind: {0}")]
     Bind(String),
-    #[error("a test of the line was not answered")]
+    #[error("enquire_link timed out")]
     KeepaliveTimeout,
-    #[error("the centre unbinds")]
+    #[error("the SMSC sent unbind")]
     Unbound,
-    #[error("the centre has forgotten that we are bound")]
+    #[error("the SMSC has lost the session")]
     SessionLost,
 }
 
@@ -62,7 +62,7 @@ impl Session {
             // Fail the requests in flight: their responses can no longer arrive.
             self.shared.waiting.lock().clear();
             if let Err(reason) = reason {
-                tracing::warn!(centre = self.options.address, ended = %reason, "the line to the SMS centre is down");
+                tracing::warn!(centre = self.options.address, ended = %reason, "disconnected from the SMSC");
             }
             metrics::counter!("mpss_smpp_lines_ended_total").increment(1);
             failures = failures.saturating_add(1);
@@ -97,10 +97,10 @@ impl Session {
         match response.pdu.map(|pdu| pdu.status()) {
             Some(CommandStatus::EsmeRok) => {}
             Some(status) => return Err(Disconnect::Bind(status_hex(status))),
-            None => return Err(Disconnect::Bind("its answer cannot be read".into())),
+            None => return Err(Disconnect::Bind("undecodable response".into())),
         }
         *failures = 0;
-        tracing::info!(centre = self.options.address, "bound to the SMS centre");
+        tracing::info!(centre = self.options.address, "bound to the SMSC");
         metrics::gauge!("mpss_smpp_line_open").set(1);
         let (out, mut outgoing) = mpsc::unbounded_channel::<QueuedPdu>();
         self.shared.out.send_replace(Some(out.clone()));
@@ -156,7 +156,7 @@ impl Session {
             Some(Pdu::Unbind) => reply(CommandStatus::EsmeRok, Pdu::UnbindResp),
             Some(Pdu::DeliverSm(deliver)) => Ok(self.deliver(sequence, deliver, out)),
             _ => {
-                tracing::warn!(command = id, "a PDU of the SMS centre cannot be used");
+                tracing::warn!(command = id, "unusable PDU from the SMSC");
                 metrics::counter!("mpss_smpp_unusable_total").increment(1);
                 reply(CommandStatus::EsmeRinvcmdid, Pdu::GenericNack)
             }

@@ -150,7 +150,7 @@ impl SmppLink {
         let (inbound_sender, inbound) = mpsc::unbounded_channel();
         let session =
             Session { shared: shared.clone(), options: options.clone(), seams: seams.clone(), inbound_sender };
-        let task = seams.spawner.spawn("smpp line", Box::pin(async move { session.run().await }));
+        let task = seams.spawner.spawn("smpp session", Box::pin(async move { session.run().await }));
         Self { shared, options, clock: seams.clock.clone(), inbound: tokio::sync::Mutex::new(inbound), task }
     }
 
@@ -226,7 +226,7 @@ impl MessageCentre for SmppLink {
 
     fn submit(&self, submission: Handed) -> BoxFuture<'_, Result<Submitted, Lost>> {
         Box::pin(async move {
-            let Handed::Message(message) = submission else { return Ok(Submitted::Refused("not cut".into())) };
+            let Handed::Message(message) = submission else { return Ok(Submitted::Refused("not segmented".into())) };
             let response = self.send_request(self.options.identity.submit(&message)).await?;
             let status = response.status();
             Ok(match (status, response.pdu()) {

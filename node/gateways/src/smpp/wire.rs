@@ -23,7 +23,7 @@ const HEADER_BYTES: usize = 16;
 
 /// A PDU length out of range, after which the connection must be closed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("a PDU of {0} bytes")]
+#[error("invalid PDU length: {0} bytes")]
 pub struct BadLength(pub u32);
 
 /// A received PDU: its header, and its body if decodable.

@@ -25,7 +25,7 @@ const BYTE_ORDER_MARK: &str = "\u{feff}";
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NotXml {
     /// The document is not UTF-8, or declares another encoding.
-    #[error("only UTF-8 is read here")]
+    #[error("only UTF-8 is supported")]
     Encoding,
     /// The document has a document type declaration.
     #[error("a document type may not be declared")]
@@ -34,7 +34,7 @@ pub enum NotXml {
     #[error("only the five predefined entities may be used")]
     Entity,
     /// The document has a processing instruction.
-    #[error("processing instructions are not read")]
+    #[error("processing instructions are not allowed")]
     Instruction,
     /// The document exceeds the named limit.
     #[error("more than {0}")]
@@ -112,7 +112,7 @@ pub fn read(bytes: &[u8]) -> Result<Element, NotXml> {
             // The reader checks that the names match.
             Event::End(_) => match parser.open.pop() {
                 Some(element) => parser.close(element)?,
-                None => return Err(NotXml::Malformed("an end without a beginning".into())),
+                None => return Err(NotXml::Malformed("end tag without a start tag".into())),
             },
             Event::Text(text) => parser.text(&text.xml10_content())?,
             Event::CData(text) => {
@@ -135,7 +135,7 @@ pub fn read(bytes: &[u8]) -> Result<Element, NotXml> {
     }
     match parser.root {
         Some(root) if parser.open.is_empty() => Ok(root),
-        _ => Err(NotXml::Malformed("it ends before it is whole".into())),
+        _ => Err(NotXml::Malformed("unexpected end of document".into())),
     }
 }
 
@@ -159,7 +159,7 @@ impl Parser {
             return Err(NotXml::TooMuch("2048 elements"));
         }
         if self.open.len() >= DEPTH_MAX {
-            return Err(NotXml::TooMuch("16 elements inside each other"));
+            return Err(NotXml::TooMuch("16 nested elements"));
         }
         let name = local(start.name())?;
         let mut attributes = Vec::new();
@@ -220,7 +220,7 @@ fn declared_name(_: &BytesDecl<'_>) -> &'static str {
 
 fn declaration(declared: &BytesDecl<'_>) -> Result<(), NotXml> {
     if declared.version().map_err(malformed)? != "1.0" {
-        return Err(NotXml::Malformed("only version 1.0 is read".into()));
+        return Err(NotXml::Malformed("only version 1.0 is supported".into()));
     }
     match declared.encoding() {
         None => Ok(()),
@@ -250,7 +250,7 @@ fn local(name: QName<'_>) -> Result<String, NotXml> {
     };
     let local: &str = local.as_ref();
     if !is_name(local) || prefix.is_some_and(|prefix| !is_name(prefix.as_ref())) {
-        return Err(NotXml::Malformed("a name that is none".into()));
+        return Err(NotXml::Malformed("invalid name".into()));
     }
     Ok(local.to_owned())
 }
@@ -274,7 +274,7 @@ fn check_characters(text: &str) -> Result<(), NotXml> {
     if text.chars().all(super::written::is_character) {
         Ok(())
     } else {
-        Err(NotXml::Malformed("a character that has no place in XML".into()))
+        Err(NotXml::Malformed("character not allowed in XML".into()))
     }
 }
 
@@ -319,7 +319,7 @@ mod tests {
     fn limits_are_enforced_exactly() {
         let nested = |depth: usize| format!("{}{}", "<a>".repeat(depth), "</a>".repeat(depth));
         assert!(read(nested(DEPTH_MAX).as_bytes()).is_ok());
-        assert_eq!(parse_error(&nested(DEPTH_MAX + 1)), NotXml::TooMuch("16 elements inside each other"));
+        assert_eq!(parse_error(&nested(DEPTH_MAX + 1)), NotXml::TooMuch("16 nested elements"));
         assert!(matches!(parse_error(&"<a>".repeat(100_000)), NotXml::TooMuch(_)));
         let many = |count: usize| format!("<a>{}</a>", "<b/>".repeat(count - 1));
         assert!(read(many(ELEMENTS_MAX).as_bytes()).is_ok());

@@ -22,7 +22,7 @@ pub enum NotSoap {
     #[error(transparent)]
     Xml(#[from] NotXml),
     /// The envelope is not in the SOAP 1.1 namespace.
-    #[error("only SOAP 1.1 is spoken here")]
+    #[error("only SOAP 1.1 is supported")]
     Version,
     /// The message is not an envelope with exactly one body element.
     #[error("{0}")]
@@ -37,7 +37,7 @@ impl Envelope {
     pub fn read(bytes: &[u8]) -> Result<Self, NotSoap> {
         let root = read(bytes)?;
         if root.name != "Envelope" {
-            return Err(NotSoap::Shape("the document is no Envelope"));
+            return Err(NotSoap::Shape("the root element is not an Envelope"));
         }
         if root.namespace != ENVELOPE {
             return Err(NotSoap::Version);
@@ -47,17 +47,17 @@ impl Envelope {
         for (index, part) in root.children.into_iter().enumerate() {
             match part.name.as_str() {
                 _ if part.namespace != ENVELOPE || body.is_some() => {
-                    return Err(NotSoap::Shape("only a Header and a Body may stand in the Envelope"));
+                    return Err(NotSoap::Shape("the Envelope may contain only a Header and a Body"));
                 }
                 "Header" if index == 0 => headers = part.children,
                 "Body" => body = Some(part.children),
-                _ => return Err(NotSoap::Shape("only a Header and a Body may stand in the Envelope")),
+                _ => return Err(NotSoap::Shape("the Envelope may contain only a Header and a Body")),
             }
         }
         let mut body = body.ok_or(NotSoap::Shape("the Envelope has no Body"))?.into_iter();
         match (body.next(), body.next()) {
             (Some(body), None) => Ok(Self { headers, body }),
-            _ => Err(NotSoap::Shape("one element must stand in the Body")),
+            _ => Err(NotSoap::Shape("the Body must contain exactly one element")),
         }
     }
 

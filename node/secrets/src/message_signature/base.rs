@@ -33,10 +33,10 @@ impl Message<'_> {
         let mut base = String::new();
         for (index, item) in input.items.iter().enumerate() {
             let BareItem::String(name) = &item.bare_item else {
-                return Err(Fault::Malformed("a covered component is no string"));
+                return Err(Fault::Malformed("a covered component is not a string"));
             };
             if !item.params.is_empty() {
-                return Err(Fault::Malformed("parameters of covered components are not known here"));
+                return Err(Fault::Malformed("parameters of covered components are not supported"));
             }
             if input.items[..index].iter().any(|earlier| earlier.bare_item == item.bare_item) {
                 return Err(Fault::Malformed("a component is covered twice"));
@@ -65,7 +65,7 @@ impl Message<'_> {
             "@path" => path.to_owned(),
             "@query" => format!("?{}", self.query.unwrap_or_default()),
             derived if derived.starts_with('@') => {
-                return Err(Fault::Malformed("a derived component is not known here"));
+                return Err(Fault::Malformed("a derived component is not supported"));
             }
             header if header.bytes().any(|byte| byte.is_ascii_uppercase()) => {
                 return Err(Fault::Malformed("a covered header is not in lower case"));
@@ -91,7 +91,7 @@ impl Message<'_> {
             super::CONTENT_DIGEST => Fault::DigestMissing,
             "content-type" => Fault::Incomplete("content-type"),
             "idempotency-key" => Fault::Incomplete("idempotency-key"),
-            _ => Fault::Malformed("a covered header is not there"),
+            _ => Fault::Malformed("a covered header is missing"),
         })
     }
 }
@@ -99,7 +99,7 @@ impl Message<'_> {
 /// Serialises an inner list in canonical form, regardless of its original whitespace.
 pub(super) fn serialize_inner_list(list: &InnerList) -> Result<String, Fault> {
     let list: List = vec![ListEntry::InnerList(list.clone())];
-    list.serialize().ok_or(Fault::Malformed("Signature-Input cannot be written"))
+    list.serialize().ok_or(Fault::Malformed("Signature-Input cannot be serialized"))
 }
 
 /// Returns the identifier of the component `name`.

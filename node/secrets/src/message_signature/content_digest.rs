@@ -20,7 +20,7 @@ pub(super) fn check(headers: &HeaderMap, body: &[u8]) -> Result<(), Fault> {
     let value = values.next().ok_or(Fault::DigestMissing)?;
     let text = value.to_str().ok().filter(|_| values.next().is_none());
     let digests = text.and_then(|text| Parser::new(text).parse::<Dictionary>().ok());
-    let digests = digests.ok_or(Fault::Malformed("Content-Digest is no dictionary of RFC 9530, once"))?;
+    let digests = digests.ok_or(Fault::Malformed("Content-Digest must be a single RFC 9530 dictionary"))?;
     let mut known = 0;
     for (algorithm, entry) in &digests {
         let expected: Vec<u8> = match algorithm.as_str() {

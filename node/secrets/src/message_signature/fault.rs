@@ -13,28 +13,28 @@ pub enum Fault {
     #[error("{0}")]
     Malformed(&'static str),
     /// The named required component or parameter is missing.
-    #[error("the signature does not have {0}")]
+    #[error("the signature lacks {0}")]
     Incomplete(&'static str),
     /// The signature is too old, or its `expires` time has passed.
     #[error("the signature was made more than five minutes ago, or has expired")]
     Expired,
     /// The creation time is too far in the future.
-    #[error("the signature was made more than five minutes from now")]
+    #[error("the signature is dated more than five minutes in the future")]
     FromFuture,
     /// A request with a body has no `Content-Digest`.
     #[error("Content-Digest is missing")]
     DigestMissing,
     /// The body does not match `Content-Digest`.
-    #[error("the body is not the one of Content-Digest")]
+    #[error("the body does not match Content-Digest")]
     DigestMismatch,
     /// The key id is unknown.
     #[error("no key has this keyid")]
     UnknownKey,
     /// The key is not valid yet, or no longer valid.
-    #[error("the key is not good now")]
+    #[error("the key is not valid at this time")]
     KeyNotGood,
     /// The signature's `alg` is not the key's algorithm.
-    #[error("the key is of another algorithm")]
+    #[error("the key has a different algorithm")]
     AlgorithmMismatch,
     /// The signature does not verify.
     #[error("the signature is wrong")]

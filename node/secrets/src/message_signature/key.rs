@@ -17,7 +17,7 @@ const SECRET_BYTES: std::ops::RangeInclusive<usize> = 16..=64;
 
 /// The bytes are not a valid key for the algorithm.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("these bytes are no key of this algorithm")]
+#[error("invalid key for this algorithm")]
 pub struct NoKey;
 
 /// A verification key.

@@ -18,7 +18,7 @@ pub enum NonceFault {
     #[error("the nonce was used before")]
     Used,
     /// The cache is full.
-    #[error("too many signatures are remembered")]
+    #[error("the nonce cache is full")]
     Full,
 }
 

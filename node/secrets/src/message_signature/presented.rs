@@ -74,7 +74,7 @@ impl Presented {
         let (key_id, nonce) = (text(&input, "keyid")?, text(&input, "nonce")?);
         let algorithm = text(&input, "alg")?;
         if !NONCE_CHARS.contains(&nonce.len()) {
-            return Err(Fault::Malformed("a nonce has 8 to 128 characters"));
+            return Err(Fault::Malformed("the nonce must have 8 to 128 characters"));
         }
         let created_s = seconds(&input, "created")?.ok_or(Fault::Incomplete("created"))?;
         let expired = seconds(&input, "expires")?.is_some_and(|expires| expires < now_s);
@@ -126,10 +126,10 @@ fn parse_single_signature(headers: &HeaderMap) -> Result<(InnerList, Vec<u8>), F
         return Err(Fault::TooLarge);
     }
     let parsed = |text: &str| Parser::new(text).parse::<Dictionary>();
-    let inputs = parsed(&inputs).map_err(|_| Fault::Malformed("Signature-Input is no dictionary of RFC 9651"))?;
-    let signatures = parsed(&signatures).map_err(|_| Fault::Malformed("Signature is no dictionary of RFC 9651"))?;
+    let inputs = parsed(&inputs).map_err(|_| Fault::Malformed("Signature-Input is not an RFC 9651 dictionary"))?;
+    let signatures = parsed(&signatures).map_err(|_| Fault::Malformed("Signature is not an RFC 9651 dictionary"))?;
     if inputs.len() != 1 || signatures.len() != 1 {
-        return Err(Fault::Malformed("a request is signed once"));
+        return Err(Fault::Malformed("a request must have exactly one signature"));
     }
     let (Some((label, input)), Some((other, signature))) = (inputs.first(), signatures.first()) else {
         return Err(Fault::Missing);
@@ -138,7 +138,7 @@ fn parse_single_signature(headers: &HeaderMap) -> Result<(InnerList, Vec<u8>), F
         (true, ListEntry::InnerList(input), ListEntry::Item(Item { bare_item: BareItem::ByteSequence(bytes), .. })) => {
             Ok((input.clone(), bytes.clone()))
         }
-        _ => Err(Fault::Malformed("Signature-Input and Signature do not belong together")),
+        _ => Err(Fault::Malformed("Signature-Input and Signature do not match")),
     }
 }
 
@@ -166,13 +166,13 @@ fn check_coverage(input: &InnerList, message: &Message<'_>, kind: Kind) -> Resul
 fn text(input: &InnerList, name: &'static str) -> Result<String, Fault> {
     match input.params.get(name) {
         Some(BareItem::String(text)) if !text.as_str().is_empty() => Ok(text.as_str().to_owned()),
-        Some(_) => Err(Fault::Malformed("keyid, nonce and alg are strings")),
+        Some(_) => Err(Fault::Malformed("keyid, nonce and alg must be strings")),
         None => Err(Fault::Incomplete(name)),
     }
 }
 
 fn seconds(input: &InnerList, name: &'static str) -> Result<Option<u64>, Fault> {
-    let wrong = Fault::Malformed("created and expires are whole seconds since 1970");
+    let wrong = Fault::Malformed("created and expires must be whole seconds since 1970");
     match input.params.get(name) {
         Some(BareItem::Integer(seconds)) => u64::try_from(i64::from(*seconds)).map(Some).map_err(|_| wrong),
         Some(_) => Err(wrong),

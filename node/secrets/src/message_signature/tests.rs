@@ -273,16 +273,20 @@ fn malformed_headers_give_specific_faults() {
         ("alg=\"ed25519\"", "alg=\"hmac-sha256\"", Fault::AlgorithmMismatch),
         ("alg=\"ed25519\"", "alg=\"rsa-pss-sha512\"", Fault::AlgorithmMismatch),
         ("created=1795399200", "created=1795399200;expires=1795399199", Fault::Expired),
-        ("\"nonce-0001\"", "\"short\"", Fault::Malformed("a nonce has 8 to 128 characters")),
-        ("created=1795399200", "created=\"now\"", Fault::Malformed("created and expires are whole seconds since 1970")),
-        ("created=1795399200", "created=-1", Fault::Malformed("created and expires are whole seconds since 1970")),
+        ("\"nonce-0001\"", "\"short\"", Fault::Malformed("the nonce must have 8 to 128 characters")),
+        (
+            "created=1795399200",
+            "created=\"now\"",
+            Fault::Malformed("created and expires must be whole seconds since 1970"),
+        ),
+        ("created=1795399200", "created=-1", Fault::Malformed("created and expires must be whole seconds since 1970")),
         ("\"@method\"", "\"@method\" \"@method\"", Fault::Malformed("a component is covered twice")),
-        ("\"@method\"", "\"@method\" \"x-nobody\"", Fault::Malformed("a covered header is not there")),
-        ("\"@method\"", "\"@method\" \"@status\"", Fault::Malformed("a derived component is not known here")),
+        ("\"@method\"", "\"@method\" \"x-nobody\"", Fault::Malformed("a covered header is missing")),
+        ("\"@method\"", "\"@method\" \"@status\"", Fault::Malformed("a derived component is not supported")),
         (
             "\"@method\"",
             "\"@method\" \"date\";sf",
-            Fault::Malformed("parameters of covered components are not known here"),
+            Fault::Malformed("parameters of covered components are not supported"),
         ),
     ] {
         assert!(input.contains(from), "{input}: {from}");

@@ -100,7 +100,7 @@ impl SpBooks {
         let fitting = self.known.iter().filter(|(_, known)| selector.is_none_or(|name| name == known.name));
         let ids: Vec<_> = fitting.map(|(id, _)| id.as_str()).collect();
         let only = ids.first().filter(|_| ids.len() == 1).and_then(|id| id.parse().ok());
-        only.ok_or_else(|| invalid(format!("sp: name one by its id; notices came for [{}]", ids.join(", "))))
+        only.ok_or_else(|| invalid(format!("sp: give an SP id; webhooks were received for [{}]", ids.join(", "))))
     }
 }
 

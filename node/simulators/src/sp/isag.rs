@@ -12,7 +12,7 @@ use super::{Notice, NoticeKind, Plan, SpSimulator, answered};
 /// Handles a SOAP message with webhooks.
 pub(super) async fn take(State(simulator): State<SpSimulator>, Path(name): Path<String>, message: Bytes) -> Response {
     let Some(notices) = notices_in(&message) else {
-        let fault = fault_of("soapenv:Client", "no notices that are understood here", |_| {});
+        let fault = fault_of("soapenv:Client", "invalid delivery notification", |_| {});
         return xml(StatusCode::INTERNAL_SERVER_ERROR, fault);
     };
     let plan = simulator.take(&name, &notices);

@@ -1,4 +1,4 @@
-//! The bank replaces the card while something is under way on it, or after. On other rails nothing is replaced.
+//! The bank replaces the card during or after a payment. On other rails the replacement does nothing.
 
 use mpss_domain::rails::call::CallStep;
 use mpss_domain::{Money, PaymentStatus};
@@ -7,17 +7,17 @@ use mpss_simulators::manner::Trouble;
 use super::{is, spendable};
 use crate::bench::{Bench, Check, Rail, ensure};
 
-/// Still in the mode it was in.
+/// Replaces the card and keeps the debit mode.
 fn replaced(bench: &mut Bench) {
     bench.replace_card(bench.rail == Rail::BankPreFreeze);
 }
 
-/// In the other mode.
+/// Replaces the card and switches the debit mode.
 fn replaced_and_moved(bench: &mut Bench) {
     bench.replace_card(bench.rail != Rail::BankPreFreeze);
 }
 
-pub(super) fn a_hold_on_a_replaced_card_is_captured(bench: &mut Bench) -> Check {
+pub(super) fn hold_on_replaced_card_is_captured(bench: &mut Bench) -> Check {
     bench.hold(1, 300);
     replaced_and_moved(bench);
     bench.capture(1, Some(100));
@@ -26,7 +26,7 @@ pub(super) fn a_hold_on_a_replaced_card_is_captured(bench: &mut Bench) -> Check 
     spendable(bench, 400)
 }
 
-pub(super) fn a_hold_on_a_replaced_card_is_released(bench: &mut Bench) -> Check {
+pub(super) fn hold_on_replaced_card_is_released(bench: &mut Bench) -> Check {
     bench.hold(1, 300);
     replaced(bench);
     bench.reverse(1);
@@ -35,7 +35,7 @@ pub(super) fn a_hold_on_a_replaced_card_is_released(bench: &mut Bench) -> Check 
     ensure(bench.set_aside() == Money::ZERO, || format!("{} is set aside", bench.set_aside()))
 }
 
-pub(super) fn a_payment_by_a_replaced_card_is_reversed(bench: &mut Bench) -> Check {
+pub(super) fn payment_by_replaced_card_is_reversed(bench: &mut Bench) -> Check {
     bench.pay(1, 120);
     bench.capture(1, None);
     replaced_and_moved(bench);
@@ -45,7 +45,7 @@ pub(super) fn a_payment_by_a_replaced_card_is_reversed(bench: &mut Bench) -> Che
     spendable(bench, 500)
 }
 
-pub(super) fn a_payment_by_a_replaced_card_is_refunded(bench: &mut Bench) -> Check {
+pub(super) fn payment_by_replaced_card_is_refunded(bench: &mut Bench) -> Check {
     bench.pay(1, 120);
     bench.capture(1, None);
     replaced_and_moved(bench);
@@ -54,7 +54,7 @@ pub(super) fn a_payment_by_a_replaced_card_is_refunded(bench: &mut Bench) -> Che
     spendable(bench, 430)
 }
 
-pub(super) fn a_refund_is_repeated_to_the_card_it_began_with(bench: &mut Bench) -> Check {
+pub(super) fn refund_retry_uses_original_card(bench: &mut Bench) -> Check {
     bench.pay(1, 120);
     bench.capture(1, None);
     bench.troubles(&[Trouble::AnswerLost]);
@@ -67,7 +67,7 @@ pub(super) fn a_refund_is_repeated_to_the_card_it_began_with(bench: &mut Bench) 
     spendable(bench, 430)
 }
 
-pub(super) fn the_card_is_replaced_while_nobody_knows(bench: &mut Bench) -> Check {
+pub(super) fn card_is_replaced_during_unknown_outcome(bench: &mut Bench) -> Check {
     bench.troubles(&[Trouble::AnswerLost]);
     bench.pay(1, 120);
     replaced(bench);
@@ -76,7 +76,7 @@ pub(super) fn the_card_is_replaced_while_nobody_knows(bench: &mut Bench) -> Chec
     spendable(bench, 500)
 }
 
-pub(super) fn the_new_card_pays(bench: &mut Bench) -> Check {
+pub(super) fn new_card_is_debited(bench: &mut Bench) -> Check {
     replaced_and_moved(bench);
     bench.pay(1, 120);
     bench.capture(1, None);

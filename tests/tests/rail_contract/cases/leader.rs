@@ -1,4 +1,4 @@
-//! Leaders that die before or after they send, and two that send the same.
+//! Leaders that crash before or after sending, and two leaders that send the same call.
 
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{Money, PaymentStatus, Verb, command};
@@ -6,7 +6,7 @@ use mpss_domain::{Money, PaymentStatus, Verb, command};
 use super::{is, paid, spendable};
 use crate::bench::{Bench, Check, ensure};
 
-pub(super) fn the_leader_dies_before_it_sends(bench: &mut Bench) -> Check {
+pub(super) fn leader_crashes_before_sending(bench: &mut Bench) -> Check {
     bench.begin_payment(1, 120);
     // Marked as sent, and never sent.
     bench.begin();
@@ -19,11 +19,11 @@ pub(super) fn the_leader_dies_before_it_sends(bench: &mut Bench) -> Check {
     Ok(())
 }
 
-pub(super) fn the_leader_dies_after_it_sent(bench: &mut Bench) -> Check {
+pub(super) fn leader_crashes_after_sending(bench: &mut Bench) -> Check {
     bench.begin_payment(1, 120);
     let begun = bench.begin();
     if bench.is_outside() {
-        // The answer dies with the leader.
+        // The response is lost with the leader.
         bench.send(&begun);
     }
     bench.pass_without_leader(2_000);
@@ -32,7 +32,7 @@ pub(super) fn the_leader_dies_after_it_sent(bench: &mut Bench) -> Check {
     ensure(known, || format!("{:?}", bench.status(1)))
 }
 
-pub(super) fn the_leader_dies_before_it_sends_a_capture(bench: &mut Bench) -> Check {
+pub(super) fn leader_crashes_before_sending_capture(bench: &mut Bench) -> Check {
     bench.hold(1, 300);
     bench.begin_capture(1, Some(100));
     bench.begin();
@@ -42,7 +42,7 @@ pub(super) fn the_leader_dies_before_it_sends_a_capture(bench: &mut Bench) -> Ch
     spendable(bench, 400)
 }
 
-pub(super) fn the_leader_dies_after_it_sent_a_refund(bench: &mut Bench) -> Check {
+pub(super) fn leader_crashes_after_sending_refund(bench: &mut Bench) -> Check {
     paid(bench, 1, 120)?;
     bench.troubles(&[]);
     let refund = mpss_domain::RefundId::from_bits(9);
@@ -60,7 +60,7 @@ pub(super) fn the_leader_dies_after_it_sent_a_refund(bench: &mut Bench) -> Check
     spendable(bench, 430)
 }
 
-pub(super) fn two_leaders_send(bench: &mut Bench) -> Check {
+pub(super) fn two_leaders_send_one_call(bench: &mut Bench) -> Check {
     bench.hold(1, 300);
     bench.begin_capture(1, Some(100));
     let begun = bench.begin();

@@ -1,4 +1,4 @@
-//! Requests and answers that are lost, come late or come twice.
+//! Lost, late and duplicated requests and responses.
 
 use mpss_domain::command;
 use mpss_domain::rails::call::{Answer, CallAnswer, CallStep, Phase};
@@ -8,7 +8,7 @@ use mpss_simulators::manner::Trouble;
 use super::{is, paid, set_aside, spendable};
 use crate::bench::{Bench, Check, Rail, ensure};
 
-pub(super) fn the_request_is_lost(bench: &mut Bench) -> Check {
+pub(super) fn payment_request_is_lost(bench: &mut Bench) -> Check {
     bench.troubles(&[Trouble::Lost]);
     bench.pay(1, 120);
     bench.settle();
@@ -19,15 +19,15 @@ pub(super) fn the_request_is_lost(bench: &mut Bench) -> Check {
     Ok(())
 }
 
-pub(super) fn committed_but_the_answer_was_lost(bench: &mut Bench) -> Check {
+pub(super) fn payment_response_is_lost(bench: &mut Bench) -> Check {
     bench.troubles(&[Trouble::AnswerLost]);
     bench.pay(1, 120);
     bench.settle();
     match bench.rail {
         Rail::StoredValue => is(bench, 1, PaymentStatus::Captured),
-        // It can be asked, and says that it was done.
+        // A status query shows that the payment was executed.
         Rail::Communication | Rail::Upp => is(bench, 1, PaymentStatus::Reserved),
-        // It can not be asked: undone.
+        // Without status queries, the payment is reversed.
         Rail::BankRealTime | Rail::BankPreFreeze => {
             is(bench, 1, PaymentStatus::Reversed)?;
             spendable(bench, 500)
@@ -35,7 +35,7 @@ pub(super) fn committed_but_the_answer_was_lost(bench: &mut Bench) -> Check {
     }
 }
 
-pub(super) fn the_answer_to_a_hold_is_lost(bench: &mut Bench) -> Check {
+pub(super) fn hold_response_is_lost(bench: &mut Bench) -> Check {
     bench.troubles(&[Trouble::AnswerLost]);
     bench.hold(1, 300);
     bench.settle();
@@ -43,7 +43,7 @@ pub(super) fn the_answer_to_a_hold_is_lost(bench: &mut Bench) -> Check {
     ensure(known, || format!("{:?}", bench.status(1)))
 }
 
-pub(super) fn the_answer_to_a_capture_is_lost(bench: &mut Bench) -> Check {
+pub(super) fn capture_response_is_lost(bench: &mut Bench) -> Check {
     bench.hold(1, 300);
     bench.troubles(&[Trouble::AnswerLost, Trouble::AnswerLost]);
     bench.capture(1, Some(100));
@@ -53,7 +53,7 @@ pub(super) fn the_answer_to_a_capture_is_lost(bench: &mut Bench) -> Check {
     set_aside(bench, 0)
 }
 
-pub(super) fn the_answer_to_a_release_is_lost(bench: &mut Bench) -> Check {
+pub(super) fn release_response_is_lost(bench: &mut Bench) -> Check {
     bench.hold(1, 300);
     bench.troubles(&[Trouble::AnswerLost]);
     bench.reverse(1);
@@ -61,7 +61,7 @@ pub(super) fn the_answer_to_a_release_is_lost(bench: &mut Bench) -> Check {
     spendable(bench, 500)
 }
 
-pub(super) fn the_answer_to_a_reversal_is_lost(bench: &mut Bench) -> Check {
+pub(super) fn reversal_response_is_lost(bench: &mut Bench) -> Check {
     paid(bench, 1, 120)?;
     bench.troubles(&[Trouble::AnswerLost, Trouble::AnswerLost]);
     bench.reverse(1);
@@ -70,7 +70,7 @@ pub(super) fn the_answer_to_a_reversal_is_lost(bench: &mut Bench) -> Check {
     spendable(bench, 500)
 }
 
-pub(super) fn the_answer_to_a_refund_is_lost(bench: &mut Bench) -> Check {
+pub(super) fn refund_response_is_lost(bench: &mut Bench) -> Check {
     paid(bench, 1, 120)?;
     bench.troubles(&[Trouble::AnswerLost]);
     bench.refund(1, 1, 50);
@@ -78,7 +78,7 @@ pub(super) fn the_answer_to_a_refund_is_lost(bench: &mut Bench) -> Check {
     spendable(bench, 430)
 }
 
-pub(super) fn the_capture_is_lost(bench: &mut Bench) -> Check {
+pub(super) fn capture_request_is_lost(bench: &mut Bench) -> Check {
     bench.hold(1, 300);
     bench.troubles(&[Trouble::Lost]);
     bench.capture(1, Some(100));
@@ -87,7 +87,7 @@ pub(super) fn the_capture_is_lost(bench: &mut Bench) -> Check {
     spendable(bench, 400)
 }
 
-pub(super) fn the_release_is_lost(bench: &mut Bench) -> Check {
+pub(super) fn release_request_is_lost(bench: &mut Bench) -> Check {
     bench.hold(1, 300);
     bench.troubles(&[Trouble::Lost]);
     bench.reverse(1);
@@ -95,7 +95,7 @@ pub(super) fn the_release_is_lost(bench: &mut Bench) -> Check {
     spendable(bench, 500)
 }
 
-pub(super) fn the_reversal_is_lost(bench: &mut Bench) -> Check {
+pub(super) fn reversal_request_is_lost(bench: &mut Bench) -> Check {
     paid(bench, 1, 120)?;
     bench.troubles(&[Trouble::Lost, Trouble::Lost]);
     bench.reverse(1);
@@ -104,7 +104,7 @@ pub(super) fn the_reversal_is_lost(bench: &mut Bench) -> Check {
     spendable(bench, 500)
 }
 
-pub(super) fn the_refund_is_lost(bench: &mut Bench) -> Check {
+pub(super) fn refund_request_is_lost(bench: &mut Bench) -> Check {
     paid(bench, 1, 120)?;
     bench.troubles(&[Trouble::Lost]);
     bench.refund(1, 1, 50);
@@ -112,7 +112,7 @@ pub(super) fn the_refund_is_lost(bench: &mut Bench) -> Check {
     spendable(bench, 430)
 }
 
-pub(super) fn every_answer_to_a_refund_is_lost_but_the_last(bench: &mut Bench) -> Check {
+pub(super) fn refund_responses_are_lost_repeatedly(bench: &mut Bench) -> Check {
     paid(bench, 1, 120)?;
     bench.troubles(&[Trouble::AnswerLost; 9]);
     bench.refund(1, 1, 50);
@@ -130,7 +130,7 @@ pub(super) fn late_approval_after_reversal(bench: &mut Bench) -> Check {
     let begun = bench.begin();
     let answers = if bench.is_outside() { bench.send(&begun) } else { Vec::new() };
     bench.begin_reversal(1);
-    // The word of the time-out comes, then the approval that was on its way all the time.
+    // The timeout is recorded first, then the delayed approval arrives.
     bench.apply(Verb::RecordCalls(command::RecordCalls { answers }));
     for request in &begun {
         let answer = Answer::Approved { reference: "late".into() };
@@ -142,18 +142,18 @@ pub(super) fn late_approval_after_reversal(bench: &mut Bench) -> Check {
     is(bench, 1, PaymentStatus::Reversed)?;
     for request in &begun {
         let call = bench.state.call(request.call.id).expect("kept");
-        ensure(call.late_approval.is_some(), || "nobody knows of the late approval".into())?;
+        ensure(call.late_approval.is_some(), || "the late approval is not recorded".into())?;
     }
     spendable(bench, 500)
 }
 
-pub(super) fn the_peer_answers_twice(bench: &mut Bench) -> Check {
+pub(super) fn payment_response_is_duplicated(bench: &mut Bench) -> Check {
     bench.troubles(&[Trouble::Twice]);
     paid(bench, 1, 120)?;
     spendable(bench, 380)
 }
 
-pub(super) fn the_peer_answers_a_capture_twice(bench: &mut Bench) -> Check {
+pub(super) fn capture_response_is_duplicated(bench: &mut Bench) -> Check {
     bench.hold(1, 300);
     bench.troubles(&[Trouble::Twice]);
     bench.capture(1, Some(100));
@@ -161,7 +161,7 @@ pub(super) fn the_peer_answers_a_capture_twice(bench: &mut Bench) -> Check {
     spendable(bench, 400)
 }
 
-pub(super) fn the_peer_answers_a_refund_twice(bench: &mut Bench) -> Check {
+pub(super) fn refund_response_is_duplicated(bench: &mut Bench) -> Check {
     paid(bench, 1, 120)?;
     bench.troubles(&[Trouble::Twice]);
     bench.refund(1, 1, 50);

@@ -1,9 +1,5 @@
-//! The cases. Each says what must be true at once; what must be true in the end, of the subscriber's
-//! money and of the books, is checked after every one.
-//!
-//! Payments in one step are in `paying.rs`, those that are held first in `holding.rs`; what undoes them in
-//! `undoing.rs`; words that get lost, come late or come twice in `losses.rs`; a peer that is down, dead or unwilling
-//! in `peer.rs`; a card that is replaced in `card_change.rs`; leaders that die in `leader.rs`; what holds beside the money in `rules.rs`.
+//! The contract's cases. Each checks its immediate results; the final balances and the ledger are checked after every
+//! case.
 
 use mpss_domain::{Money, Outcome, PaymentStatus, Refusal};
 
@@ -35,29 +31,26 @@ macro_rules! cases {
 }
 
 cases! {
-    a_payment_takes_the_money, a_payment_asked_twice_takes_once, more_than_there_is_is_declined,
-    what_is_declined_stays_declined, two_payments_take_both, a_hold_sets_aside, a_hold_is_captured_whole,
-    less_is_captured_than_reserved, a_capture_asked_twice_takes_once, more_is_not_captured_than_reserved,
-    nothing_is_captured_of_what_was_never_asked, a_hold_is_released, a_capture_after_the_release_takes_nothing,
-    what_was_captured_is_reversed, a_reversal_asked_twice_gives_back_once, a_reversal_before_the_original,
-    a_reversal_before_anything_was_sent, a_reversal_while_nobody_knows, a_part_is_refunded, all_is_refunded_in_two,
-    no_more_is_refunded_than_was_paid, a_refund_asked_twice_gives_back_once, no_refund_after_a_reversal,
-    no_reversal_after_a_refund, the_request_is_lost, committed_but_the_answer_was_lost,
-    the_answer_to_a_hold_is_lost, the_answer_to_a_capture_is_lost, the_answer_to_a_release_is_lost,
-    the_answer_to_a_reversal_is_lost, the_answer_to_a_refund_is_lost, the_capture_is_lost, the_release_is_lost,
-    the_reversal_is_lost, the_refund_is_lost, every_answer_to_a_refund_is_lost_but_the_last,
-    late_approval_after_reversal, the_peer_answers_twice, the_peer_answers_a_capture_twice,
-    the_peer_answers_a_refund_twice, the_peer_can_not_be_reached, the_peer_can_not_be_reached_for_the_capture,
-    the_peer_is_dead_past_the_bound, the_peer_is_dead_past_the_bound_of_a_refund,
-    the_peer_comes_back_before_the_bound, the_peer_crashes_after_it_has_done_it, the_peer_refuses_for_no_reason,
-    the_leader_dies_before_it_sends, the_leader_dies_after_it_sent, the_leader_dies_before_it_sends_a_capture,
-    the_leader_dies_after_it_sent_a_refund, two_leaders_send, the_day_of_the_peer_is_over,
-    limits_are_given_back, racing_payments_keep_to_the_limit, a_frozen_account_is_given_back_to,
-    an_account_is_not_closed_while_something_is_open, every_change_is_told_once,
-    a_call_is_repeated_under_the_same_keys, the_order_of_calls_is_kept,
-    a_hold_on_a_replaced_card_is_captured, a_hold_on_a_replaced_card_is_released,
-    a_payment_by_a_replaced_card_is_reversed, a_payment_by_a_replaced_card_is_refunded,
-    a_refund_is_repeated_to_the_card_it_began_with, the_card_is_replaced_while_nobody_knows, the_new_card_pays,
+    payment_debits, duplicate_payment_debits_once, payment_above_balance_is_declined, declined_payment_stays_declined,
+    two_payments_both_debit, hold_reserves_funds, hold_is_captured_in_full, partial_capture_releases_the_rest,
+    duplicate_capture_debits_once, capture_above_hold_is_refused, capture_of_unknown_payment_is_refused,
+    hold_is_released, capture_after_release_debits_nothing, captured_payment_is_reversed,
+    duplicate_reversal_credits_once, reversal_precedes_payment, reversal_precedes_first_call,
+    reversal_during_unknown_outcome, partial_refund, two_refunds_return_everything, refund_above_payment_is_refused,
+    duplicate_refund_credits_once, refund_after_reversal_is_refused, reversal_after_refund_is_refused,
+    payment_request_is_lost, payment_response_is_lost, hold_response_is_lost, capture_response_is_lost,
+    release_response_is_lost, reversal_response_is_lost, refund_response_is_lost, capture_request_is_lost,
+    release_request_is_lost, reversal_request_is_lost, refund_request_is_lost, refund_responses_are_lost_repeatedly,
+    late_approval_after_reversal, payment_response_is_duplicated, capture_response_is_duplicated,
+    refund_response_is_duplicated, peer_is_unreachable, peer_is_unreachable_for_capture, peer_is_down_past_deadline,
+    peer_is_down_past_refund_deadline, peer_recovers_before_deadline, peer_crashes_after_executing,
+    peer_declines_without_reason, leader_crashes_before_sending, leader_crashes_after_sending,
+    leader_crashes_before_sending_capture, leader_crashes_after_sending_refund, two_leaders_send_one_call,
+    reversal_after_day_cut, used_limits_are_restored, concurrent_payments_respect_limit, frozen_account_is_credited,
+    account_with_open_call_cannot_close, each_change_sends_one_sms, retry_reuses_keys, calls_stay_in_order,
+    hold_on_replaced_card_is_captured, hold_on_replaced_card_is_released, payment_by_replaced_card_is_reversed,
+    payment_by_replaced_card_is_refunded, refund_retry_uses_original_card, card_is_replaced_during_unknown_outcome,
+    new_card_is_debited,
 }
 
 fn is(bench: &Bench, n: u16, status: PaymentStatus) -> Check {
@@ -66,15 +59,15 @@ fn is(bench: &Bench, n: u16, status: PaymentStatus) -> Check {
 
 fn spendable(bench: &Bench, yuan: i64) -> Check {
     let there = bench.spendable();
-    ensure(there == Money::yuan(yuan), || format!("{there} can be spent, not {yuan}.00"))
+    ensure(there == Money::yuan(yuan), || format!("{there} is available, not {yuan}.00"))
 }
 
 fn set_aside(bench: &Bench, yuan: i64) -> Check {
     let there = bench.set_aside();
-    ensure(there == Money::yuan(yuan), || format!("{there} is set aside, not {yuan}.00"))
+    ensure(there == Money::yuan(yuan), || format!("{there} is reserved, not {yuan}.00"))
 }
 
-/// Paid, and captured where the rail holds first.
+/// Makes a payment, and captures it if the rail holds funds first.
 fn paid(bench: &mut Bench, n: u16, yuan: i64) -> Check {
     bench.pay(n, yuan);
     bench.capture(n, None);
@@ -82,5 +75,5 @@ fn paid(bench: &mut Bench, n: u16, yuan: i64) -> Check {
 }
 
 fn refused(outcome: &Outcome, refusal: Refusal) -> Check {
-    ensure(*outcome == Outcome::Refused(refusal), || format!("the answer is {outcome:?}, not {refusal:?}"))
+    ensure(*outcome == Outcome::Refused(refusal), || format!("the outcome is {outcome:?}, not {refusal:?}"))
 }

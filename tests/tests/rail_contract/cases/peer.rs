@@ -1,4 +1,4 @@
-//! A peer that can not be reached, is dead, crashes or refuses.
+//! A peer that is unreachable, does not respond, crashes or declines.
 
 use mpss_domain::rails::call::{CallStep, Phase};
 use mpss_domain::{PaymentStatus, Refusal};
@@ -7,7 +7,7 @@ use mpss_simulators::manner::Trouble;
 use super::{is, paid, spendable};
 use crate::bench::{Bench, Check, ensure};
 
-pub(super) fn the_peer_can_not_be_reached(bench: &mut Bench) -> Check {
+pub(super) fn peer_is_unreachable(bench: &mut Bench) -> Check {
     bench.down(true);
     bench.pay(1, 120);
     if bench.is_outside() {
@@ -18,7 +18,7 @@ pub(super) fn the_peer_can_not_be_reached(bench: &mut Bench) -> Check {
     paid(bench, 2, 120)
 }
 
-pub(super) fn the_peer_can_not_be_reached_for_the_capture(bench: &mut Bench) -> Check {
+pub(super) fn peer_is_unreachable_for_capture(bench: &mut Bench) -> Check {
     bench.hold(1, 300);
     bench.down(true);
     bench.capture(1, Some(100));
@@ -29,22 +29,22 @@ pub(super) fn the_peer_can_not_be_reached_for_the_capture(bench: &mut Bench) -> 
     spendable(bench, 400)
 }
 
-pub(super) fn the_peer_is_dead_past_the_bound(bench: &mut Bench) -> Check {
+pub(super) fn peer_is_down_past_deadline(bench: &mut Bench) -> Check {
     bench.dead(true);
     bench.pay(1, 120);
     bench.settle();
     if bench.is_outside() {
         is(bench, 1, PaymentStatus::Reversed)?;
         let open = bench.state.calls().filter(|call| !call.phase.is_final()).count();
-        ensure(open == 0, || format!("{open} calls are open past their bound"))?;
+        ensure(open == 0, || format!("{open} calls are open past their deadline"))?;
         let undo = bench.call(1, CallStep::Undo).map(|call| call.phase);
-        ensure(undo == Some(Phase::Abandoned), || format!("the undoing is {undo:?}"))?;
+        ensure(undo == Some(Phase::Abandoned), || format!("the reversal is {undo:?}"))?;
     }
     bench.dead(false);
     Ok(())
 }
 
-pub(super) fn the_peer_is_dead_past_the_bound_of_a_refund(bench: &mut Bench) -> Check {
+pub(super) fn peer_is_down_past_refund_deadline(bench: &mut Bench) -> Check {
     paid(bench, 1, 120)?;
     bench.dead(true);
     bench.refund(1, 1, 50);
@@ -58,7 +58,7 @@ pub(super) fn the_peer_is_dead_past_the_bound_of_a_refund(bench: &mut Bench) -> 
     Ok(())
 }
 
-pub(super) fn the_peer_comes_back_before_the_bound(bench: &mut Bench) -> Check {
+pub(super) fn peer_recovers_before_deadline(bench: &mut Bench) -> Check {
     paid(bench, 1, 120)?;
     bench.dead(true);
     bench.refund(1, 1, 50);
@@ -70,7 +70,7 @@ pub(super) fn the_peer_comes_back_before_the_bound(bench: &mut Bench) -> Check {
     ensure(suspense == 0, || format!("{suspense} fen is in suspense"))
 }
 
-pub(super) fn the_peer_crashes_after_it_has_done_it(bench: &mut Bench) -> Check {
+pub(super) fn peer_crashes_after_executing(bench: &mut Bench) -> Check {
     bench.troubles(&[Trouble::Crash]);
     bench.pay(1, 120);
     bench.settle();
@@ -78,7 +78,7 @@ pub(super) fn the_peer_crashes_after_it_has_done_it(bench: &mut Bench) -> Check 
     ensure(known, || format!("{:?}", bench.status(1)))
 }
 
-pub(super) fn the_peer_refuses_for_no_reason(bench: &mut Bench) -> Check {
+pub(super) fn peer_declines_without_reason(bench: &mut Bench) -> Check {
     bench.troubles(&[Trouble::Refused]);
     bench.pay(1, 120);
     if bench.is_outside() {

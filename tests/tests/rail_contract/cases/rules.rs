@@ -1,4 +1,4 @@
-//! Rules beside the money: limits, the state of the account, texts, and the keys and order of calls.
+//! Rules other than balances: limits, account status, SMS, and the keys and order of calls.
 
 use mpss_domain::command;
 use mpss_domain::rails::call::{Answer, CallAnswer, CallStep, Phase};
@@ -8,7 +8,7 @@ use mpss_simulators::manner::Trouble;
 use super::{is, paid, refused, spendable};
 use crate::bench::{Bench, Check, MONEY, Rail, ensure};
 
-pub(super) fn limits_are_given_back(bench: &mut Bench) -> Check {
+pub(super) fn used_limits_are_restored(bench: &mut Bench) -> Check {
     let used = |bench: &Bench| bench.account().used_on(bench.state.now().business_day());
     paid(bench, 1, 120)?;
     ensure(used(bench) == Money::yuan(120), || format!("{} is used", used(bench)))?;
@@ -22,7 +22,7 @@ pub(super) fn limits_are_given_back(bench: &mut Bench) -> Check {
     ensure(used(bench) == Money::yuan(100), || format!("{} is used", used(bench)))
 }
 
-pub(super) fn racing_payments_keep_to_the_limit(bench: &mut Bench) -> Check {
+pub(super) fn concurrent_payments_respect_limit(bench: &mut Bench) -> Check {
     bench.apply(Verb::ChangeAccount(command::ChangeAccount {
         account: bench.account,
         verdict: mpss_domain::PasswordVerdict { verifier_version: 1, matches: true },
@@ -38,7 +38,7 @@ pub(super) fn racing_payments_keep_to_the_limit(bench: &mut Bench) -> Check {
     spendable(bench, 350)
 }
 
-pub(super) fn a_frozen_account_is_given_back_to(bench: &mut Bench) -> Check {
+pub(super) fn frozen_account_is_credited(bench: &mut Bench) -> Check {
     paid(bench, 1, 120)?;
     let verdict = mpss_domain::PasswordVerdict { verifier_version: 1, matches: true };
     bench.apply(Verb::FreezeAccount(command::FreezeAccount { account: bench.account, verdict, until: None }));
@@ -47,7 +47,7 @@ pub(super) fn a_frozen_account_is_given_back_to(bench: &mut Bench) -> Check {
     spendable(bench, 430)
 }
 
-pub(super) fn an_account_is_not_closed_while_something_is_open(bench: &mut Bench) -> Check {
+pub(super) fn account_with_open_call_cannot_close(bench: &mut Bench) -> Check {
     bench.hold(1, 300);
     bench.begin_capture(1, Some(100));
     let verdict = mpss_domain::PasswordVerdict { verifier_version: 1, matches: true };
@@ -66,7 +66,7 @@ pub(super) fn an_account_is_not_closed_while_something_is_open(bench: &mut Bench
     spendable(bench, 400)
 }
 
-pub(super) fn every_change_is_told_once(bench: &mut Bench) -> Check {
+pub(super) fn each_change_sends_one_sms(bench: &mut Bench) -> Check {
     bench.troubles(&[Trouble::Twice, Trouble::Twice, Trouble::AnswerLost, Trouble::Twice]);
     bench.pay(1, 120);
     bench.capture(1, None);
@@ -75,12 +75,12 @@ pub(super) fn every_change_is_told_once(bench: &mut Bench) -> Check {
         bench.refund(1, 1, 50);
         bench.settle();
         let told = (bench.told("支付120.00元成功"), bench.told("退款50.00元"));
-        ensure(told == (1, 1), || format!("told {told:?} times"))?;
+        ensure(told == (1, 1), || format!("SMS counts are {told:?}"))?;
     }
     Ok(())
 }
 
-pub(super) fn a_call_is_repeated_under_the_same_keys(bench: &mut Bench) -> Check {
+pub(super) fn retry_reuses_keys(bench: &mut Bench) -> Check {
     bench.hold(1, 300);
     bench.begin_capture(1, Some(100));
     let mut keys = Vec::new();
@@ -101,12 +101,12 @@ pub(super) fn a_call_is_repeated_under_the_same_keys(bench: &mut Bench) -> Check
     spendable(bench, 400)
 }
 
-pub(super) fn the_order_of_calls_is_kept(bench: &mut Bench) -> Check {
+pub(super) fn calls_stay_in_order(bench: &mut Bench) -> Check {
     bench.hold(1, 300);
     bench.begin_capture(1, None);
     bench.begin_reversal(1);
     if let Some(void) = bench.state.calls_of(Bench::payment(1)).find(|call| call.step == CallStep::Void) {
-        // Where the rail takes in a second step, it is taken before it is given back.
+        // On a two-step rail, the capture precedes the void.
         let waits = void.phase == Phase::Queued || bench.rail == Rail::BankRealTime;
         ensure(waits, || format!("the void is {:?}", void.phase))?;
     }

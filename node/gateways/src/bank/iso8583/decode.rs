@@ -198,30 +198,27 @@ mod tests {
     #[test]
     fn errors_name_location_and_cause() {
         for (bytes, expected) in [
-            (vec![], "message type: cut off: 4 more bytes are needed"),
-            (b"080".to_vec(), "message type: cut off: 1 more bytes are needed"),
+            (vec![], "message type: truncated: 4 bytes missing"),
+            (b"080".to_vec(), "message type: truncated: 1 bytes missing"),
             (b"0400".to_vec(), "message type: the profile has no such type"),
             (b"080\0".to_vec(), "message type: the profile has no such type"),
-            (b"0800\0\0".to_vec(), "bitmap 1: cut off: 6 more bytes are needed"),
-            (bare(&[1], b"\0\0\0"), "bitmap 2: cut off: 5 more bytes are needed"),
+            (b"0800\0\0".to_vec(), "bitmap 1: truncated: 6 bytes missing"),
+            (bare(&[1], b"\0\0\0"), "bitmap 2: truncated: 5 bytes missing"),
             (bare(&[1], &[0; 8]), "bitmap 2: announced by bit 1, and empty"),
             (bare(&[1], &[0x80, 0, 0, 0, 0, 0, 0, 0]), "field 65: the profile has no such field"),
             (bare(&[8], b""), "field 8: the profile has no such field"),
             (bare(&[2, 8], b"99"), "field 8: the profile has no such field"),
             (bare(&[], b"x"), "1 bytes follow the last field"),
-            (bare(&[3], b"00000"), "field 3 (processing code): cut off: 1 more bytes are needed"),
-            (bare(&[3], b"00 000"), "field 3 (processing code): the character at 2 is not of its kind"),
-            (bare(&[2], b"1"), "field 2 (primary account number): cut off: 1 more bytes are needed"),
-            (bare(&[2], b"1x"), "field 2 (primary account number): the length is not written in digits"),
+            (bare(&[3], b"00000"), "field 3 (processing code): truncated: 1 bytes missing"),
+            (bare(&[3], b"00 000"), "field 3 (processing code): invalid character at 2"),
+            (bare(&[2], b"1"), "field 2 (primary account number): truncated: 1 bytes missing"),
+            (bare(&[2], b"1x"), "field 2 (primary account number): the length prefix is not numeric"),
             (bare(&[2], b"20"), "field 2 (primary account number): 20 long, more than 19"),
             (bare(&[2], b"00"), "field 2 (primary account number): empty"),
-            (bare(&[2], b"16621234"), "field 2 (primary account number): cut off: 10 more bytes are needed"),
-            (bare(&[28], b"X00000000"), "field 28 (amount, transaction fee): the character at 0 is not of its kind"),
+            (bare(&[2], b"16621234"), "field 2 (primary account number): truncated: 10 bytes missing"),
+            (bare(&[28], b"X00000000"), "field 28 (amount, transaction fee): invalid character at 0"),
             (bare(&[48], b"513"), "field 48 (additional data, private): 513 long, more than 512"),
-            (
-                bare(&[52], b"1234567"),
-                "field 52 (personal identification number data): cut off: 1 more bytes are needed",
-            ),
+            (bare(&[52], b"1234567"), "field 52 (personal identification number data): truncated: 1 bytes missing"),
             (vec![b'0'; MESSAGE_BYTES_MAX + 1], "8193 bytes, more than 8192"),
         ] {
             assert_eq!(decode_error(&bytes, Coding::HOST), expected);
@@ -236,15 +233,12 @@ mod tests {
                 packed(&[11], &[0x00, 0x0a, 0x23]),
                 "field 11 (system trace audit number): the packed digit at 3 is wrong",
             ),
-            (
-                packed(&[11], &[0x00, 0x0d, 0x23]),
-                "field 11 (system trace audit number): the character at 3 is not of its kind",
-            ),
+            (packed(&[11], &[0x00, 0x0d, 0x23]), "field 11 (system trace audit number): invalid character at 3"),
             (packed(&[22], &[0x10, 0x12]), "field 22 (point of service entry mode): the packed digit at 0 is wrong"),
             (packed(&[32], &[0x03, 0x12, 0x34]), "field 32 (acquiring institution): the packed digit at 3 is wrong"),
-            (packed(&[32], &[0x0f]), "field 32 (acquiring institution): the length is not written in digits"),
-            (packed(&[32], &[0x0d]), "field 32 (acquiring institution): the length is not written in digits"),
-            (packed(&[48], &[0x10, 0x01]), "field 48 (additional data, private): the length is not written in digits"),
+            (packed(&[32], &[0x0f]), "field 32 (acquiring institution): the length prefix is not numeric"),
+            (packed(&[32], &[0x0d]), "field 32 (acquiring institution): the length prefix is not numeric"),
+            (packed(&[48], &[0x10, 0x01]), "field 48 (additional data, private): the length prefix is not numeric"),
         ] {
             assert_eq!(decode_error(&bytes, Coding::PACKED), expected);
         }

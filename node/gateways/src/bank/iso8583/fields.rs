@@ -201,7 +201,7 @@ pub enum Problem {
     #[error("the profile has no such field")]
     Unknown,
     /// A fixed-length field has the wrong length.
-    #[error("{length} long, where {expected} is expected")]
+    #[error("length {length}, expected {expected}")]
     Length {
         /// Actual length.
         length: usize,
@@ -220,13 +220,13 @@ pub enum Problem {
     #[error("empty")]
     Empty,
     /// A character is not in the field's character set.
-    #[error("the character at {at} is not of its kind")]
+    #[error("invalid character at {at}")]
     Character {
         /// Position, counting from 0.
         at: usize,
     },
     /// The length prefix is not numeric.
-    #[error("the length is not written in digits")]
+    #[error("the length prefix is not numeric")]
     LengthDigits,
     /// A nibble is not a digit, or the padding nibble is not zero.
     #[error("the packed digit at {at} is wrong")]
@@ -241,7 +241,7 @@ pub enum Problem {
         at: usize,
     },
     /// The message ends inside the field.
-    #[error("cut off: {missing} more bytes are needed")]
+    #[error("truncated: {missing} bytes missing")]
     Cut {
         /// Number of bytes missing.
         missing: usize,
@@ -391,7 +391,7 @@ mod tests {
     #[test]
     fn error_names_field_but_not_value() {
         let error = field(2).expect("known").check(b"62123456789A1232").expect_err("a letter");
-        assert_eq!(error.to_string(), "field 2 (primary account number): the character at 11 is not of its kind");
+        assert_eq!(error.to_string(), "field 2 (primary account number): invalid character at 11");
         let unknown = FieldError { number: 65, problem: Problem::Unknown };
         assert_eq!(unknown.to_string(), "field 65: the profile has no such field");
     }

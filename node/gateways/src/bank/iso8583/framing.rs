@@ -78,16 +78,16 @@ pub enum Frame<'a> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     /// The length prefix is not numeric.
-    #[error("the length is not written in digits")]
+    #[error("the length prefix is not numeric")]
     LengthDigits,
     /// The length leaves no room for a message after the prefix and header.
-    #[error("a length of {length}, less than itself and the header")]
+    #[error("length {length} is less than the prefix and the header")]
     TooShort {
         /// Value of the length prefix.
         length: usize,
     },
     /// The message exceeds the maximum message size or the range of the prefix.
-    #[error("a message of {length} bytes, more than is possible")]
+    #[error("message of {length} bytes exceeds the maximum")]
     TooLong {
         /// Message length in bytes.
         length: usize,

@@ -39,7 +39,7 @@ pub enum MacAlgorithm {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum KeyError {
     /// The key has the wrong length for the algorithm.
-    #[error("a key of {length} bytes, where {expected} are expected")]
+    #[error("the key has {length} bytes, expected {expected}")]
     Length {
         /// Actual length, in bytes.
         length: usize,
@@ -47,7 +47,7 @@ pub enum KeyError {
         expected: usize,
     },
     /// One of DES's weak keys, or a key whose two halves are the same.
-    #[error("a weak key")]
+    #[error("the key is weak")]
     Weak,
 }
 

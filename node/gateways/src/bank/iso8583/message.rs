@@ -211,7 +211,7 @@ impl Message {
     /// # Errors
     /// Fails if it is not a valid date and time.
     pub fn transmission_time(&self) -> Result<Option<MonthDayTime>, FieldError> {
-        self.read(number::TRANSMISSION_TIME, "no date and time", MonthDayTime::parse)
+        self.read(number::TRANSMISSION_TIME, "invalid date and time", MonthDayTime::parse)
     }
 
     /// Sets the transmission date and time (field 7).
@@ -224,7 +224,7 @@ impl Message {
     /// # Errors
     /// Fails if it is zero.
     pub fn stan(&self) -> Result<Option<Stan>, FieldError> {
-        self.read(number::STAN, "zero is no trace number", |value| Stan::new(u32::try_from(decimal(value)?).ok()?))
+        self.read(number::STAN, "the trace number is zero", |value| Stan::new(u32::try_from(decimal(value)?).ok()?))
     }
 
     /// Sets the system trace audit number (field 11).
@@ -237,7 +237,7 @@ impl Message {
     /// # Errors
     /// Fails if it is not a valid time of day.
     pub fn local_time(&self) -> Result<Option<TimeOfDay>, FieldError> {
-        self.read(number::LOCAL_TIME, "no time of day", TimeOfDay::parse)
+        self.read(number::LOCAL_TIME, "invalid time", TimeOfDay::parse)
     }
 
     /// Sets the local transaction time (field 12).
@@ -250,7 +250,7 @@ impl Message {
     /// # Errors
     /// Fails if it is not a valid date.
     pub fn local_date(&self) -> Result<Option<MonthDay>, FieldError> {
-        self.read(number::LOCAL_DATE, "no day", MonthDay::parse)
+        self.read(number::LOCAL_DATE, "invalid date", MonthDay::parse)
     }
 
     /// Sets the local transaction date (field 13).
@@ -263,7 +263,7 @@ impl Message {
     /// # Errors
     /// Fails if the month is invalid.
     pub fn expiry(&self) -> Result<Option<YearMonth>, FieldError> {
-        self.read(number::EXPIRY, "no month", YearMonth::parse)
+        self.read(number::EXPIRY, "invalid month", YearMonth::parse)
     }
 
     /// Sets the card's expiry date (field 14).
@@ -276,7 +276,7 @@ impl Message {
     /// # Errors
     /// Fails if it is not a valid date.
     pub fn settlement_date(&self) -> Result<Option<MonthDay>, FieldError> {
-        self.read(number::SETTLEMENT_DATE, "no day", MonthDay::parse)
+        self.read(number::SETTLEMENT_DATE, "invalid date", MonthDay::parse)
     }
 
     /// Sets the settlement date (field 15).
@@ -406,7 +406,7 @@ impl Message {
     /// # Errors
     /// Fails if a balance is malformed or incomplete.
     pub fn additional_amounts(&self) -> Result<Vec<AdditionalAmount>, FieldError> {
-        let amounts = self.read(number::ADDITIONAL_AMOUNTS, "not made of balances", |value| {
+        let amounts = self.read(number::ADDITIONAL_AMOUNTS, "invalid balance list", |value| {
             value.chunks(AdditionalAmount::BYTES).map(AdditionalAmount::parse).collect()
         })?;
         Ok(amounts.unwrap_or_default())
@@ -428,7 +428,7 @@ impl Message {
     /// # Errors
     /// Fails if the reason is unknown.
     pub fn reversal_reason(&self) -> Result<Option<ReversalReason>, FieldError> {
-        self.read(number::REASON, "no known reason", |value| ReversalReason::from_digits(value.get(..4)?))
+        self.read(number::REASON, "unknown reason code", |value| ReversalReason::from_digits(value.get(..4)?))
     }
 
     /// Replaces field 60 with the four digits of the reversal reason.
@@ -447,7 +447,7 @@ impl Message {
     /// # Errors
     /// Fails if the code is unknown.
     pub fn network_code(&self) -> Result<Option<NetworkCode>, FieldError> {
-        self.read(number::NETWORK_CODE, "no known code", NetworkCode::from_digits)
+        self.read(number::NETWORK_CODE, "unknown code", NetworkCode::from_digits)
     }
 
     /// Sets the network management code (field 70).
@@ -460,7 +460,7 @@ impl Message {
     /// # Errors
     /// Fails if their message type, trace number or transmission time is invalid.
     pub fn original_data(&self) -> Result<Option<OriginalData>, FieldError> {
-        self.read(number::ORIGINAL_DATA, "names no message", OriginalData::parse)
+        self.read(number::ORIGINAL_DATA, "invalid original data", OriginalData::parse)
     }
 
     /// Sets the original data elements (field 90).

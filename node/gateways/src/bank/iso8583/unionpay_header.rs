@@ -66,15 +66,15 @@ impl UnionPayHeader {
     pub(super) fn read(bytes: &[u8], message_bytes: usize) -> Result<Self, &'static str> {
         let bytes: &[u8; Self::BYTES] = bytes.try_into().map_err(|_| "not 46 bytes")?;
         if usize::from(bytes[0]) != Self::BYTES {
-            return Err("it does not say that it has 46 bytes");
+            return Err("the header length is not 46");
         }
         if bytes[2..6] != *format!("{:04}", Self::BYTES + message_bytes).as_bytes() {
-            return Err("its total length is not that of the frame");
+            return Err("the total length differs from the frame length");
         }
         let eleven = |at: usize| std::array::from_fn(|offset| bytes[at + offset]);
         let reject_code: [u8; 5] = std::array::from_fn(|offset| bytes[41 + offset]);
         if !reject_code.iter().all(u8::is_ascii_digit) {
-            return Err("its reject code is not written in digits");
+            return Err("the reject code is not numeric");
         }
         Ok(Self { version: bytes[1], destination: eleven(6), source: eleven(17), reject_code })
     }
@@ -108,9 +108,9 @@ mod tests {
             bytes[at] = to;
             UnionPayHeader::read(&bytes, 300).expect_err("refused")
         };
-        assert_eq!(changed(0, 45), "it does not say that it has 46 bytes");
-        assert_eq!(changed(5, b'7'), "its total length is not that of the frame");
-        assert_eq!(changed(45, b' '), "its reject code is not written in digits");
+        assert_eq!(changed(0, 45), "the header length is not 46");
+        assert_eq!(changed(5, b'7'), "the total length differs from the frame length");
+        assert_eq!(changed(45, b' '), "the reject code is not numeric");
         assert_eq!((UnionPayHeader::new("", "1"), UnionPayHeader::new("1", "123456789012")), (None, None));
     }
 }

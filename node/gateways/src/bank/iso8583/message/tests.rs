@@ -53,12 +53,12 @@ fn invalid_field_value_fails_only_its_getter() {
     assert_eq!(
         problems,
         [
-            "field 7 (transmission date and time): no date and time",
-            "field 11 (system trace audit number): zero is no trace number",
-            "field 12 (time, local transaction): no time of day",
-            "field 15 (date, settlement): no day",
+            "field 7 (transmission date and time): invalid date and time",
+            "field 11 (system trace audit number): the trace number is zero",
+            "field 12 (time, local transaction): invalid time",
+            "field 15 (date, settlement): invalid date",
             "field 39 (response code): blank",
-            "field 90 (original data elements): names no message",
+            "field 90 (original data elements): invalid original data",
         ]
     );
     assert_eq!(message.amount(), Some(Money::fen(1000)));
