@@ -1,4 +1,4 @@
-//! The alarms of accounting (accounting 8.2).
+//! Accounting alarms (accounting 8.2).
 
 use axum::extract::State;
 use mpss_core::accounting::alarms::holding;
@@ -15,35 +15,35 @@ pub(super) fn routes() -> Vec<Route> {
     vec![route!(list, AccountingRead).unmasked()]
 }
 
-/// The alarms that hold now.
+/// The active alarms.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = AccountingAlarms)]
 struct AlarmsBody {
-    /// By cause, the oldest first; at most a hundred of one cause.
+    /// Alarms by cause, oldest first; at most 100 for each cause.
     alarms: Vec<AlarmBody>,
 }
 
-/// Something that the finance desk has to look at.
+/// A condition that needs the attention of finance staff.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = AccountingAlarm)]
 struct AlarmBody {
-    /// Its cause, such as `file_missing`.
+    /// Cause of the alarm, such as `file_missing`.
     #[schema(example = "file_missing")]
     code: &'static str,
-    /// Ids, names and figures of what it concerns.
+    /// Ids, names and amounts concerned.
     #[schema(example = "bank 2026-11-23")]
     about: String,
-    /// Since when it holds.
+    /// Time at which the alarm was raised.
     #[schema(format = DateTime)]
     since: String,
 }
 
-/// List the alarms of accounting.
+/// List accounting alarms.
 ///
-/// Those of the province, and those about the disk of the node that is asked.
+/// Returns the province's alarms, and those about the disk of the responding node.
 #[utoipa::path(
     get, path = "/v1/accounting/alarms", tag = "accounting", operation_id = "list_accounting_alarms",
-    responses((status = 200, description = "The alarms that hold now", body = AlarmsBody)),
+    responses((status = 200, description = "The active alarms", body = AlarmsBody)),
 )]
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;

@@ -22,14 +22,14 @@ pub(super) fn routes() -> Vec<Route> {
     vec![route!(list, CdrRead), route!(show, CdrRead).unmasked(), route!(receipt, CdrReceipt), route!(close, CdrClose)]
 }
 
-/// Files on a page: as a rule, and at most.
+/// Default and maximum page size.
 const PAGE: (usize, usize) = (100, 1_000);
 
 /// A page of CDR files.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = CdrFilePage)]
 struct PageBody {
-    /// By number, without a gap.
+    /// Files in order of their numbers, without gaps.
     files: Vec<FileBody>,
     /// Number of the newest file; 0 before the first.
     newest: u64,
@@ -39,9 +39,9 @@ struct PageBody {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = CdrFile)]
 struct FileBody {
-    /// From 1 on without a gap.
+    /// Sequence number, counting from 1 without gaps.
     number: u64,
-    /// Its name in the folder.
+    /// File name.
     #[schema(example = "CDR-44-20261123-0000000057.txt")]
     name: String,
     /// The day of all its records.
@@ -53,17 +53,17 @@ struct FileBody {
     last: u64,
     /// Number of its records.
     records: u64,
-    /// Why it ended, as in its header: 0 day cut, 1 size, 2 age, 3 records, 4 by hand, 5 another layout.
+    /// Reason for closing, as in its header: 0 day cut, 1 size, 2 age, 3 record count, 4 manual, 5 layout change.
     reason: u8,
     /// SHA-256 of all its bytes, in hex.
     sha256: String,
     /// Its length in bytes.
     bytes: u64,
-    /// What billing has said; null until then, and after 400 days.
+    /// The billing system's receipt; null until it arrives, and after 400 days.
     receipt: Option<ReceiptBody>,
 }
 
-/// Billing's answer to a file: records accepted and rejected.
+/// The billing system's receipt for a file.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = CdrReceipt)]
 struct ReceiptBody {
@@ -112,19 +112,19 @@ fn whole_number(name: &'static str, text: &str) -> Result<u64, Problem> {
     number.ok_or_else(|| Problem::field(EdgeCode::OutOfRange, name, "a whole number"))
 }
 
-/// Number of the newest file, with everything that was acknowledged before.
+/// Returns the number of the newest file, by a linearizable read.
 async fn newest(api: &ApiState) -> Result<u64, RequestError> {
     Ok(api.context.replica.read_linearizable(mpss_domain::State::last_cdr_file).await?)
 }
 
 /// List CDR files (话单文件).
 ///
-/// Ask on with the last number as `after` until `newest` is reached.
+/// Repeat the request with the last number as `after` until `newest` is reached.
 #[utoipa::path(
     get, path = "/v1/cdr-files", tag = "accounting", operation_id = "list_cdr_files",
     params(
-        ("after" = Option<u64>, Query, description = "Only files behind this number"),
-        ("limit" = Option<u64>, Query, description = "Files at most, 1 to 1000; 100 when not given"),
+        ("after" = Option<u64>, Query, description = "Only files with a higher number"),
+        ("limit" = Option<u64>, Query, description = "Page size, 1 to 1000; default 100"),
     ),
     responses((status = 200, description = "A page", body = PageBody)),
 )]
@@ -133,7 +133,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let after = query.get("after").map_or(Ok(0), |text| whole_number("after", text))?;
     let (limit, newest) = (query.limit("limit", PAGE.0, PAGE.1)?, newest(&api).await?);
     let (clock, mut files) = (&api.context.seams.clock, Vec::new());
-    // Files without a recorded digest are rendered for it: a short page is better than none.
+    // A file without a recorded digest has to be rendered. Return a short page rather than time out.
     let enough = clock.monotonic() + api.options.request_deadline / 2;
     for number in (after + 1..=newest).take(limit) {
         files.push(FileBody::of(&api, number).await?);
@@ -146,7 +146,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 
 /// Get a CDR file.
 ///
-/// The same bytes at every node and at any time.
+/// Every node always returns the same bytes.
 #[utoipa::path(
     get, path = "/v1/cdr-files/{number}", tag = "accounting", operation_id = "show_cdr_file",
     params(("number" = u64, Path, description = "The file's number", example = 1)),
@@ -171,10 +171,11 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     Ok((headers, bytes).into_response())
 }
 
-/// Give billing's receipt (回执) for a CDR file.
+/// Send the billing system's receipt (回执) for a CDR file.
 ///
-/// `H|MPSS-CDR-RECEIPT|1|province|file number|SHA-256|accepted|rejected`, a line `R|record number|code|text` for each rejected
-/// record, and `T|rejected`; up to 16 MiB. Another receipt replaces the first until the day is certified.
+/// `H|MPSS-CDR-RECEIPT|1|province|file number|SHA-256|accepted|rejected`, a line `R|record number|code|text` for each
+/// rejected record, and `T|rejected`; at most 16 MiB. A later receipt replaces an earlier one until the day is
+/// certified.
 #[utoipa::path(
     post, path = "/v1/cdr-files/{number}/receipt", tag = "accounting", operation_id = "send_cdr_receipt",
     params(
@@ -194,9 +195,9 @@ async fn receipt(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }
 
-/// End the open CDR file now.
+/// Close the open CDR file now.
 ///
-/// Without records since the last one, the file is empty.
+/// The file is empty if there has been no record since the previous one.
 #[utoipa::path(
     post, path = "/v1/cdr-files/close", tag = "accounting", operation_id = "close_cdr_file",
     responses((status = 200, description = "The file", body = FileBody)),
@@ -207,7 +208,7 @@ async fn close(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.no_body()?;
     let reply = api.propose(call.request(key, &()), Verb::CloseCdrFile(mpss_domain::command::CloseCdrFile)).await?;
     let Outcome::CdrFile(number) = reply.outcome else { return Err(EdgeCode::Internal.into()) };
-    // The file is closed: what fails from here on must not say that nothing has happened.
+    // The file is closed, so a later failure must be reported as an unknown outcome.
     api.context.replica.read_at(reply.index, |_| ()).await.map_err(|_| EdgeCode::OutcomeUnknown)?;
     let file = FileBody::of(&api, number).await.map_err(|_| EdgeCode::OutcomeUnknown)?;
     Ok(response::changed(StatusCode::OK, &FileBody { receipt: None, ..file }, &reply))

@@ -1,4 +1,4 @@
-//! Client money against the custody account (备付金, accounting 6.5).
+//! Coverage of client money by the custody account (备付金, accounting 6.5).
 
 use axum::extract::State;
 use mpss_domain::Money;
@@ -15,26 +15,26 @@ pub(super) fn routes() -> Vec<Route> {
     vec![route!(show, DayRead).unmasked()]
 }
 
-/// Client money at a cut, and its cover.
+/// Client money at a day cut, and its coverage.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Custody)]
 struct CustodyBody {
     /// The date in China.
     #[schema(example = "2026-11-23")]
     day: String,
-    /// What we hold for others.
+    /// Money held for clients, in fen.
     client_fen: i64,
     /// Closing balance of the day's statement; `null` without one.
     balance_fen: Option<i64>,
-    /// What counterparties have collected for us and is not overdue.
+    /// Money that counterparties have collected for us and that is not overdue, in fen.
     due_fen: i64,
-    /// By the balance alone: `passed`, `failed`, or `unknown` without a statement.
+    /// Result of the check against the balance alone: `passed`, `failed`, or `unknown` without a statement.
     #[schema(example = "passed")]
     strict: &'static str,
-    /// The same, counting `due_fen`.
+    /// Result of the check against the balance plus `due_fen`.
     #[schema(example = "passed")]
     with_due: &'static str,
-    /// The fifty largest, the overdue ones first.
+    /// The 50 largest receivables, overdue ones first.
     receivables: Vec<ReceivableBody>,
 }
 
@@ -45,12 +45,12 @@ struct ReceivableBody {
     /// The party that has collected the money and not paid it in yet.
     #[schema(example = "bank")]
     counterparty: String,
-    /// The amount.
+    /// Amount in fen.
     fen: i64,
-    /// The oldest day of it.
+    /// Day of the oldest unpaid entry.
     #[schema(example = "2026-11-23")]
     since: String,
-    /// True when its day of payment is over.
+    /// Whether its due date has passed.
     overdue: bool,
 }
 
@@ -64,7 +64,8 @@ struct ReceivableBody {
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (day, state) = (day_in_path(&call)?, view(&api, &call).await?);
-    let custody = state.custody(day).ok_or_else(|| not_there(&state, day, "no such day is kept"))?;
+    let custody =
+        state.custody(day).ok_or_else(|| not_there(&state, day, "the day is unknown or no longer retained"))?;
     let receivables = custody.money.receivables.iter().map(|row| ReceivableBody {
         counterparty: row.counterparty.to_string(),
         fen: row.amount.as_fen(),

@@ -22,7 +22,7 @@ pub(super) fn routes() -> Vec<Route> {
     vec![route!(list, DayRead), route!(show, DayRead), route!(certificate, DayRead).unmasked()]
 }
 
-/// Where a day stands.
+/// Status of an accounting day.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = AccountingDayHead)]
 struct HeadBody {
@@ -32,11 +32,11 @@ struct HeadBody {
     /// `open`, `cut`, `checked`, `netted` or `certified`. A day whose check fails stays `cut`.
     #[schema(example = "certified")]
     status: &'static str,
-    /// Its first log entry.
+    /// Index of its first log entry.
     first_index: u64,
-    /// Its last one, so far when it is open; below the first for a day without any.
+    /// Index of its last log entry so far; less than `first_index` if it has none.
     last_index: u64,
-    /// K1 to K9; none before it was checked.
+    /// Checks K1 to K9; empty until the day is checked.
     checks: Vec<CheckBody>,
     /// SHA-256 of its certificate's payload, in hex.
     certificate_sha256: Option<String>,
@@ -49,15 +49,16 @@ struct CheckBody {
     /// `K1`, `K2`, `K3`, `K4`, `K5`, `K6`, `K7`, `K8` or `K9`.
     #[schema(example = "K1")]
     id: String,
-    /// True when it holds for every account.
+    /// Whether the check passes for every account.
     ok: bool,
-    /// The figure by the books; of the first account that fails, if any does. K8 counts records, K9 what is overdue.
+    /// Figure according to the books, of the first failing account if there is one. K8 counts records, K9 overdue
+    /// items.
     #[schema(value_type = i64)]
     books_fen: i128,
     /// The figure that it is compared with.
     #[schema(value_type = i64)]
     other_fen: i128,
-    /// What fails, or what is in flight; may be empty.
+    /// The failing or in-flight items; may be empty.
     detail: String,
 }
 
@@ -67,13 +68,13 @@ struct CheckBody {
 struct DayBody {
     #[serde(flatten)]
     head: HeadBody,
-    /// The trial balance at the cut, or now; kept for 40 days.
+    /// Trial balance at the cut, or now for the open day. It is retained for 40 days.
     accounts: Vec<AccountBody>,
     /// The positions with other provinces that were posted with it.
     positions: Vec<PairBody>,
-    /// Provinces whose part comes with a later day.
+    /// Provinces whose positions are deferred to a later day.
     deferred: Vec<String>,
-    /// Events that this province and an asked one did not both have; the first thousand.
+    /// The first 1 000 events that only one of this province and a responding province had recorded.
     disagreements: Vec<DisagreementBody>,
 }
 
@@ -99,18 +100,18 @@ struct AccountBody {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = DayDisagreement)]
 struct DisagreementBody {
-    /// The asked province.
+    /// The responding province.
     #[schema(example = "51")]
     province: String,
-    /// Who had it, its kind, id and amount, and what was done about it.
+    /// The province that had recorded it, its kind, id and amount, and its resolution.
     detail: String,
 }
 
-/// The days that are kept.
+/// The retained accounting days.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = AccountingDays)]
 struct DaysBody {
-    /// The open day, then the last 400, the newest first; none before state version 8.
+    /// The open day, then the last 400, newest first.
     days: Vec<HeadBody>,
 }
 
@@ -159,7 +160,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 
 /// Get an accounting day.
 ///
-/// Of the province whose node is asked. A day that has not begun is refused as `day_open`.
+/// Returns the day of the responding node's province. A day that has not begun is refused as `day_open`.
 #[utoipa::path(
     get, path = "/v1/accounting/days/{day}", tag = "accounting", operation_id = "show_accounting_day",
     params(("day" = String, Path, format = Date, description = "The date in China", example = "2026-11-23")),
@@ -169,7 +170,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (day, state) = (day_in_path(&call)?, view(&api, &call).await?);
     let row = state.day(day);
     let head = if day == state.open_day() { Some(HeadBody::open(&state)) } else { row.map(HeadBody::of) };
-    let head = head.ok_or_else(|| not_there(&state, day, "no such day is kept"))?;
+    let head = head.ok_or_else(|| not_there(&state, day, "the day is unknown or no longer retained"))?;
     let accounts = state.books_at(day).unwrap_or_default().into_iter().map(|line| AccountBody {
         account: line.name,
         debit_fen: line.debit,
@@ -190,8 +191,9 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 
 /// Get the certificate of a day.
 ///
-/// A JWS (RFC 7515) in its general JSON serialisation, signed with `EdDSA` by the key that `GET /v1/keys` shows and countersigned by
-/// the national platform; the same bytes for ever. 404 until the day is certified. `mpss verify-close` checks it offline.
+/// A JWS (RFC 7515) in general JSON serialisation, signed with `EdDSA` by the key in `GET /v1/keys` and countersigned
+/// by the national platform. Its bytes never change. 404 until the day is certified. `mpss verify-close` checks it
+/// offline.
 #[utoipa::path(
     get, path = "/v1/accounting/days/{day}/certificate", tag = "accounting", operation_id = "show_day_certificate",
     params(("day" = String, Path, format = Date, description = "The date in China", example = "2026-11-23")),
@@ -204,7 +206,8 @@ async fn certificate(State(api): State<ApiState>, call: ApiRequest) -> Answer {
         let mut found = None;
         let read = journal::each_record(history, certificate_stream(day), 1..=1, |record| found = Some(record.body));
         match read {
-            // The journal has certificates for longer than the state has days; only one that the state knows of is waited for.
+            // The journal retains certificates longer than the state retains days. Wait only for one that the state
+            // knows.
             Err(JournalError::NotYet(_)) if !is_certified => Ok(None),
             read => read.map(|()| found),
         }
@@ -215,7 +218,7 @@ async fn certificate(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     }
 }
 
-/// The state, with everything that was acknowledged.
+/// Rejects query parameters and returns the state by a linearizable read.
 pub(super) async fn view(api: &ApiState, call: &ApiRequest) -> Result<mpss_domain::State, Problem> {
     call.query(&[])?;
     Ok(api.context.replica.read_linearizable(mpss_domain::State::clone).await.map_err(RequestError::from)?)
@@ -225,7 +228,7 @@ pub(super) fn day_in_path(call: &ApiRequest) -> Result<BusinessDay, Problem> {
     call.param("day").parse().map_err(|_| Problem::field(EdgeCode::InvalidTime, "day", "a date such as 2026-11-23"))
 }
 
-/// `day_open` for a day that is not cut yet, else 404.
+/// Returns `day_open` for a day that is not cut yet, and otherwise a 404.
 pub(super) fn not_there(state: &mpss_domain::State, day: BusinessDay, why: &'static str) -> Problem {
     if day >= state.open_day() {
         Problem::refused(Refusal::DayOpen)

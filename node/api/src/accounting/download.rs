@@ -1,4 +1,4 @@
-//! Answers that are files.
+//! File downloads.
 
 use axum::body::Body;
 use axum::http::HeaderValue;
@@ -11,9 +11,10 @@ use crate::api_request::{Answer, ApiRequest};
 
 pub(super) const CSV: &str = "text/csv; charset=utf-8";
 
-/// Makes `response` a file of this type, to be saved under `name`, which is of our making.
+/// Turns `response` into an attachment called `name`, which must not come from the caller.
 pub(super) fn as_file(mut response: Response, media_type: &'static str, name: &str, body: Body) -> Response {
-    let saved_as = HeaderValue::try_from(format!("attachment; filename=\"{name}\"")).expect("names of ours are ASCII");
+    let saved_as =
+        HeaderValue::try_from(format!("attachment; filename=\"{name}\"")).expect("generated file names are ASCII");
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(media_type));
     headers.insert(CONTENT_DISPOSITION, saved_as);
@@ -22,14 +23,14 @@ pub(super) fn as_file(mut response: Response, media_type: &'static str, name: &s
     response
 }
 
-/// CSV that is written while it is sent. What fails at once is a problem; what fails later breaks the connection.
+/// Streams a CSV file. A failure before the first part is a problem response; a later one aborts the connection.
 pub(super) async fn csv(name: &str, mut parts: Download) -> Answer {
     let first = parts.next().await.transpose()?;
     let body = Body::from_stream(futures::stream::iter(first.map(Ok)).chain(parts));
     Ok(as_file(Response::default(), CSV, &format!("{name}.csv"), body))
 }
 
-/// True when `Accept` names this media type and no other.
+/// Returns `true` if `Accept` names only this media type.
 pub(super) fn accepts_only(call: &ApiRequest, media_type: &str) -> bool {
     let accept = call.headers().get(ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or_default();
     accept.split(',').all(|range| range.split(';').next().unwrap_or_default().trim().eq_ignore_ascii_case(media_type))

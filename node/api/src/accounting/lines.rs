@@ -1,4 +1,4 @@
-//! Our side of a day with a counterparty, as the canonical file (accounting 3.2).
+//! Our clearing entries with a counterparty for one day, as a file in the canonical layout (accounting 3.2).
 
 use std::io;
 
@@ -45,13 +45,14 @@ fn write(file: &mut CanonicalWriter, at: LogTime, line: &ClearingLine) {
     });
 }
 
-/// Get our lines with a counterparty of one day.
+/// Get our clearing entries with a counterparty for one day.
 ///
-/// In the canonical layout; of the open day, those so far. An answer that breaks off has no total line.
+/// The file has the canonical layout. For the open day it has the entries so far. A truncated response lacks the total
+/// line.
 #[utoipa::path(
     get, path = "/v1/reconciliations/{counterparty}/lines", tag = "accounting", operation_id = "show_our_lines",
     params(
-        ("counterparty" = String, Path, description = "Whose lines, such as `bank` or `sp:ID`", example = "bank"),
+        ("counterparty" = String, Path, description = "The counterparty, such as `bank` or `sp:ID`", example = "bank"),
         ("day" = String, Query, format = Date, description = "The day", example = "2026-11-23"),
     ),
     responses((status = 200, description = "The file", body = String, content_type = "text/csv")),
@@ -62,7 +63,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let now =
         api.context.replica.read_linearizable(|state| state.check_counterparty(&party).map(|()| state.now())).await;
     let now = now.map_err(RequestError::from)?.map_err(|refusal| Problem::refused(refusal).of_path())?;
-    // So a day that is over has the same bytes whenever it is asked for.
+    // This keeps the bytes of a past day the same on every request.
     let made_at = now.min(day.next().start());
     let lines = Lines::of_days(&api.context, &party, day..=day).await?;
     let file = CanonicalWriter::default();

@@ -1,4 +1,4 @@
-//! The doors of accounting (accounting 7.2).
+//! Accounting endpoints (accounting 7.2).
 
 use crate::access::Route;
 

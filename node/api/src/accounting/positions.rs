@@ -18,21 +18,21 @@ pub(super) fn routes() -> Vec<Route> {
     vec![route!(show, DayRead)]
 }
 
-/// What two provinces owe each other.
+/// The debts between two provinces.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = PositionPair)]
 pub(super) struct PairBody {
     /// The province with the lower code.
     #[schema(example = "44")]
     one: String,
-    /// The other.
+    /// The province with the higher code.
     #[schema(example = "51")]
     other: String,
-    /// What the one owes the other.
+    /// Amount that `one` owes `other`, in fen.
     one_owes_fen: i64,
-    /// The reverse.
+    /// Amount that `other` owes `one`, in fen.
     other_owes_fen: i64,
-    /// The first day that it covers: an earlier one after a province was down.
+    /// First day covered. It is an earlier day if a province was down.
     #[schema(example = "2026-11-23")]
     from_day: String,
 }
@@ -49,14 +49,14 @@ impl PairBody {
     }
 }
 
-/// A province's net over the pairs.
+/// A province's net position.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = PositionNet)]
 struct NetBody {
-    /// Its code.
+    /// Code of the province.
     #[schema(example = "44")]
     province: String,
-    /// What it is owed; negative when it owes.
+    /// Amount owed to the province, in fen; negative if the province owes.
     net_fen: i64,
 }
 
@@ -67,23 +67,24 @@ struct PositionsBody {
     /// The date in China.
     #[schema(example = "2026-11-23")]
     day: String,
-    /// False while a province shows the sums of its own lines.
+    /// False while a province reports only the sums of its own entries.
     netted: bool,
-    /// Pairs that had lines.
+    /// Pairs of provinces that had entries.
     pairs: Vec<PairBody>,
     /// The net of each province.
     nets: Vec<NetBody>,
     /// Sum of the nets: 0.
     sum_fen: i64,
-    /// Provinces whose part comes with a later day.
+    /// Provinces whose positions are deferred to a later day.
     absent: Vec<String>,
-    /// Pairs whose lines disagree; both are held back.
+    /// Pairs whose entries disagree; both provinces are deferred.
     differing: Vec<Vec<String>>,
 }
 
 /// Get the positions of a day.
 ///
-/// The national platform shows its netting, and 404 until there is one. A province shows its own pairs, also before they are netted.
+/// The national platform returns its netting, or 404 until there is one. A province returns its own pairs, even before
+/// netting.
 #[utoipa::path(
     get, path = "/v1/positions/{day}", tag = "accounting", operation_id = "show_positions",
     params(("day" = String, Path, format = Date, description = "The date in China", example = "2026-11-23")),
@@ -94,7 +95,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (netting, netted) = if api.here().is_national() {
         (state.netting(day).cloned().ok_or_else(|| not_there(&state, day, "the day is not netted"))?, true)
     } else {
-        own_pairs(&state, day).ok_or_else(|| not_there(&state, day, "no such day is kept"))?
+        own_pairs(&state, day).ok_or_else(|| not_there(&state, day, "the day is unknown or no longer retained"))?
     };
     let nets = netting.nets().into_iter();
     let nets: Vec<_> =
@@ -110,7 +111,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     }))
 }
 
-/// A province's view of a day, and whether it is posted.
+/// Returns a province's own view of a day, and whether it is posted.
 fn own_pairs(state: &mpss_domain::State, day: BusinessDay) -> Option<(Netting, bool)> {
     let here = state.province();
     let posted = state.day(day).filter(|row| row.status >= DayStatus::Netted);

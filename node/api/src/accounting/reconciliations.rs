@@ -1,4 +1,4 @@
-//! Runs of reconciliation (对账批次, accounting 3.4): what a counterparty's file of a day has come to.
+//! Reconciliation runs (对账批次, accounting 3.4): the results of matching a counterparty's file for one day.
 
 use std::collections::BTreeMap;
 
@@ -26,16 +26,16 @@ pub(super) fn routes() -> Vec<Route> {
     vec![route!(list, AccountingRead).unmasked(), route!(show, AccountingRead).unmasked()]
 }
 
-/// Runs on a page: as a rule, and at most.
+/// Default and maximum page size.
 const PAGE: (usize, usize) = (200, 1_000);
 
 /// A page of runs.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ReconciliationPage)]
 struct PageBody {
-    /// The oldest first.
+    /// Runs, oldest first.
     runs: Vec<RunBody>,
-    /// What to give as `after` for the next page; null on the last.
+    /// Value of `after` for the next page; null on the last page.
     next_after: Option<String>,
 }
 
@@ -46,38 +46,38 @@ struct RunBody {
     /// Run id.
     #[schema(example = "X20261124020000000-44-00001")]
     run_id: String,
-    /// Whose file it is about.
+    /// The counterparty.
     #[schema(example = "bank")]
     counterparty: String,
     /// The day of the file.
     #[schema(format = Date)]
     day: String,
-    /// The version of the file in force; 0 before the first.
+    /// Version of the current file; 0 before the first.
     version: usize,
     /// `waiting_for_file`, `reading`, `matching`, `matched`, `differs` or `closed`.
     #[schema(example = "matched")]
     status: &'static str,
-    /// The file in force; null before the first.
+    /// The current file; null before the first.
     file: Option<FileBody>,
-    /// Lines of every class, by the newest complete result.
+    /// Number of lines in each class, in the newest complete result.
     #[schema(value_type = BTreeMap<String, u64>)]
     counts: BTreeMap<&'static str, u64>,
-    /// Their amounts, in fen.
+    /// Sum of each class, in fen.
     #[schema(value_type = BTreeMap<String, i64>)]
     sums_fen: BTreeMap<&'static str, i64>,
-    /// How far the matching is.
+    /// Progress of the matching.
     progress: ProgressBody,
     /// True when differences of this run were parked in suspense.
     posted: bool,
-    /// What its differences hold in suspense now, in fen; positive in credit.
+    /// Amount that its differences currently hold in suspense, in fen; positive for a credit.
     parked_fen: i64,
     /// True when it was matched without an agreement: nothing is posted.
     no_agreement: bool,
-    /// True when so much differs that file or layout are most likely the wrong ones: nothing is posted.
+    /// True if so many lines differ that the file or layout is probably wrong. Nothing is posted.
     too_many_differences: bool,
 }
 
-/// A counterparty's file that was taken.
+/// An imported file of a counterparty.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ReconciliationFile)]
 struct FileBody {
@@ -85,27 +85,27 @@ struct FileBody {
     sha256: String,
     /// Number of its lines, without the total.
     lines: u64,
-    /// Plain sum of its done lines, in fen.
+    /// Unsigned sum of its completed lines, in fen.
     sum_fen: i64,
-    /// The layout that it is read by.
+    /// The layout with which it is parsed.
     layout: String,
-    /// Who has sent it; may be empty.
+    /// The uploader; may be empty.
     by: String,
-    /// When it was taken.
+    /// Time of the import.
     #[schema(format = DateTime)]
     taken_at: String,
 }
 
-/// How far the matching is.
+/// Progress of the matching.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ReconciliationProgress)]
 struct ProgressBody {
-    /// `waiting` for the file or its turn, `reading` our lines, `matching` theirs, `recording` the result, or `done`.
+    /// `waiting` (for the file or its turn), `reading` (our entries), `matching`, `recording` (the result) or `done`.
     #[schema(example = "done")]
     phase: &'static str,
     /// Lines, or parts of the result, that are done in this phase.
     done: u64,
-    /// How many there are.
+    /// Total number of lines or parts in this phase.
     of: u64,
 }
 
@@ -153,15 +153,15 @@ fn status_of(api: &ApiState, state: &ProvinceState, run: &Run) -> RunStatus {
     }
 }
 
-/// List runs of reconciliation (对账批次).
+/// List reconciliation runs (对账批次).
 #[utoipa::path(
     get, path = "/v1/reconciliations", tag = "accounting", operation_id = "list_reconciliations",
     params(
-        ("day" = Option<String>, Query, format = Date, description = "Only of this day", example = "2026-11-23"),
-        ("counterparty" = Option<String>, Query, description = "Only of this counterparty, such as `bank`", example = "bank"),
+        ("day" = Option<String>, Query, format = Date, description = "Filter by day", example = "2026-11-23"),
+        ("counterparty" = Option<String>, Query, description = "Filter by counterparty, such as `bank`", example = "bank"),
         ("status" = Option<String>, Query, description = "`waiting_for_file`, `reading`, `matching`, `matched`, `differs` or `closed`", example = "differs"),
-        ("after" = Option<String>, Query, description = "Only behind this run", example = "X20261124020000000-44-00001"),
-        ("limit" = Option<u64>, Query, description = "Runs at most, 1 to 1000; 200 when not given"),
+        ("after" = Option<String>, Query, description = "Only runs after this one", example = "X20261124020000000-44-00001"),
+        ("limit" = Option<u64>, Query, description = "Page size, 1 to 1000; default 200"),
     ),
     responses((status = 200, description = "A page", body = PageBody)),
 )]
@@ -175,7 +175,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let after: Option<RunId> = query.get("after").map(|text| field::id("after", text)).transpose()?;
     let limit = query.limit("limit", PAGE.0, PAGE.1)?;
 
-    // A copy, so that `apply` does not wait for the walk.
+    // Scan a copy, so that `apply` does not wait.
     let state = api.context.replica.read_linearizable(ProvinceState::clone).await.map_err(RequestError::from)?;
     let mut found = state.runs().filter(|run| {
         after < Some(run.id)
@@ -188,12 +188,12 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     Ok(response::found(&PageBody { runs, next_after }))
 }
 
-/// Get a run of reconciliation.
+/// Get a reconciliation run.
 #[utoipa::path(
     get, path = "/v1/reconciliations/{run_id}", tag = "accounting", operation_id = "show_reconciliation",
     params(
         ("run_id" = String, Path, description = "Run id", example = "X20261124020000000-44-00001"),
-        ("Prefer" = Option<String>, Header, description = "`wait=N`: wait up to N seconds (60 at most) until no run of its counterparty is to be matched"),
+        ("Prefer" = Option<String>, Header, description = "`wait=N`: wait up to N seconds (60 at most) until all runs of its counterparty are matched"),
     ),
     responses((status = 200, description = "The run", body = RunBody)),
 )]
@@ -205,7 +205,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let party = party.map_err(RequestError::from)?.ok_or_else(missing)?;
     let wait = wait_preferred(call.headers()).and_then(|wait| Some((wait, api.waits.enter()?)));
     if let Some((wait, _)) = wait {
-        // One file changes the results of its neighbours, which are matched again after it.
+        // A file changes the results of the adjacent days, which are matched again after it.
         wait_for_state(context, wait, |state| state.runs_of(&party).all(|run| !state.is_to_match(run)).then_some(()))
             .await;
     }

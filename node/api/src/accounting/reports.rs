@@ -15,13 +15,13 @@ pub(super) fn routes() -> Vec<Route> {
 
 /// Get a report.
 ///
-/// Of the province whose node is asked, for at most 92 accounting days.
+/// Covers the responding node's province, for at most 92 accounting days.
 #[utoipa::path(
     get, path = "/v1/reports/{name}", tag = "accounting", operation_id = "show_report",
     params(
         ("name" = String, Path, example = "fees", description = "`trial-balance`, `journal`, `fees`, `channel-costs`, `turnover`, `settlement-time`, `refund-time`, `ageing` or `tax-withheld`"),
-        ("from" = Option<String>, Query, format = Date, description = "The first day; the last when not given", example = "2026-11-23"),
-        ("to" = Option<String>, Query, format = Date, description = "The last day; today when not given", example = "2026-11-24"),
+        ("from" = Option<String>, Query, format = Date, description = "The first day; defaults to `to`", example = "2026-11-23"),
+        ("to" = Option<String>, Query, format = Date, description = "The last day; defaults to today", example = "2026-11-24"),
         ("account" = Option<String>, Query, description = "Required for the journal: an account of the trial balance, or its name up to the colon", example = "suspense"),
     ),
     responses((status = 200, description = "The report", body = String, content_type = "text/csv")),

@@ -1,4 +1,4 @@
-//! Reading accounting's rows: from which state, chosen by which parameters, and page by page.
+//! Reading, filtering and paging of accounting rows.
 
 use std::str::FromStr;
 
@@ -11,15 +11,15 @@ use mpss_http::{EdgeCode, Problem};
 
 use crate::api_state::ApiParts;
 
-/// Rows on a page when nothing is said, and at most.
+/// Default and maximum page size.
 const PAGE: (usize, usize) = (1_000, 5_000);
 
-/// A state that holds everything acknowledged so far.
+/// Returns the state by a linearizable read.
 pub(super) async fn newest(api: &ApiParts) -> Result<State, Problem> {
     Ok(api.context.replica.read_linearizable(State::clone).await.map_err(RequestError::from)?)
 }
 
-/// A state that holds the change of `reply`. That is made: what can not be shown in time has to be asked for again.
+/// Returns a state that includes the change of `reply`. The change is applied, so a failure is an unknown outcome.
 pub(super) async fn after(api: &ApiParts, reply: &Reply) -> Result<State, Problem> {
     api.context.replica.read_at(reply.index, State::clone).await.map_err(|_| EdgeCode::OutcomeUnknown.into())
 }
@@ -28,7 +28,7 @@ pub(super) fn day(name: &'static str, text: &str) -> Result<BusinessDay, Problem
     text.parse().map_err(|IdError(what)| Problem::field(EdgeCode::InvalidTime, name, what))
 }
 
-/// The one of `all` that has this word.
+/// Returns the element of `all` whose name is `text`.
 pub(super) fn word<T: Copy>(
     name: &'static str,
     text: &str,
@@ -38,7 +38,7 @@ pub(super) fn word<T: Copy>(
     field::choice(name, text, &all.iter().map(|one| (word_of(*one), *one)).collect::<Vec<_>>())
 }
 
-/// A parameter that chooses rows, when it is given.
+/// Parses an optional query parameter.
 pub(super) fn chosen<T>(
     query: &Query,
     name: &'static str,
@@ -47,7 +47,7 @@ pub(super) fn chosen<T>(
     query.get(name).map(|text| read(name, text)).transpose()
 }
 
-/// The page that `cursor` and `limit` ask for, of rows that ascend by `id`, and the cursor of the next.
+/// Returns the page that `cursor` and `limit` select, and the cursor of the next. `rows` must ascend by `id`.
 pub(super) fn page<R, I: FromStr<Err = IdError> + Ord + ToString>(
     query: &Query,
     rows: impl Iterator<Item = R>,

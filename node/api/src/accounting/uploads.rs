@@ -1,5 +1,5 @@
-//! The doors for counterparties' files (accounting 3.4). The finance desk's streams the body to disk; an SP's signature covers
-//! the whole body, so that door reads it first and takes less.
+//! Upload of counterparties' files (accounting 3.4). The staff endpoint streams the body to disk. An SP's signature
+//! covers the whole body, so the SP endpoint buffers it and has a lower size limit.
 
 use axum::body::Body;
 use axum::extract::{FromRequest, Request, State};
@@ -28,7 +28,7 @@ pub(super) fn routes() -> Vec<Route> {
     vec![route!(send_own, Credential::Sp), route!(send, ReconUpload).unmasked()]
 }
 
-/// The request that brings these bytes. They are their own key, so the caller need not name one.
+/// Returns the request for an upload. The content is idempotent by itself, so the idempotency key is optional.
 pub(super) fn request_of_file(call: &ApiRequest, sha256: [u8; 32]) -> Result<CallerRequest, Problem> {
     if !call.headers().contains_key(IDEMPOTENCY_KEY) {
         return Ok(CallerRequest::without_id(call.caller.clone()));
@@ -41,35 +41,35 @@ pub(super) fn day_of(text: &str) -> Result<BusinessDay, Problem> {
     text.parse().map_err(|_| Problem::field(EdgeCode::InvalidTime, "day", "a day is written as 2026-11-23"))
 }
 
-/// What a file that was sent has come to.
+/// Result of importing a file.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ReconciliationFileTaken)]
 struct TakenBody {
     /// The run of its counterparty and day.
     #[schema(example = "X20261124020000000-44-00001")]
     run_id: String,
-    /// Which version of that day's file it is, from 1 on.
+    /// Version of that day's file, counting from 1.
     version: u32,
-    /// True when these bytes had been taken before; the newest version stays in force.
+    /// True if the same bytes were imported before. The newest version remains current.
     repeated: bool,
 }
 
-/// What would be read of a file.
+/// Result of checking a file without importing it.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ReconciliationFileChecked)]
 struct CheckedBody {
     /// Number of its lines, without the total.
     lines: u64,
-    /// Of its done lines.
+    /// Sums of its completed lines.
     sums: SumsBody,
-    /// The first hundred places that can not be read.
+    /// The first 100 parse errors.
     unreadable: Vec<FaultBody>,
-    /// The code with which it would be refused; null when it would be taken.
+    /// Error code with which the import would be refused; null if it would succeed.
     #[schema(example = "file_incomplete")]
     refusal: Option<&'static str>,
 }
 
-/// Plain sums of a file.
+/// Unsigned sums of a file.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ReconciliationFileSums)]
 struct SumsBody {
@@ -79,7 +79,7 @@ struct SumsBody {
     fee_fen: u64,
 }
 
-/// A place in a file that can not be read.
+/// A parse error in a file.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ReconciliationFileFault)]
 struct FaultBody {
@@ -87,11 +87,11 @@ struct FaultBody {
     line: u64,
     /// The column's name; may be empty.
     column: String,
-    /// What is wrong there.
+    /// Description of the error.
     reason: String,
 }
 
-/// The answer of 200.
+/// The body of a 200 response.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(untagged)]
 #[schema(as = ReconciliationFileSeen)]
@@ -119,22 +119,22 @@ impl From<Checked> for CheckedBody {
     }
 }
 
-/// Send a counterparty's file of a day (对账文件).
+/// Upload a counterparty's file of a day (对账文件).
 ///
-/// The body is the file as it is, of any media type. It is taken whole or not at all: `file_incomplete` and `file_not_this_one`
-/// name `line`, `column` and `reason`. Other bytes for the same day are its next version.
+/// The body is the unmodified file, of any media type. It is imported completely or not at all: `file_incomplete` and
+/// `file_not_this_one` name `line`, `column` and `reason`. A different file for the same day becomes its next version.
 #[utoipa::path(
     post, path = "/v1/reconciliations/{counterparty}/files", tag = "accounting", operation_id = "send_reconciliation_file",
     params(
-        ("counterparty" = String, Path, description = "Whose file it is, such as `bank` or `sp:ID`", example = "bank"),
-        ("day" = String, Query, format = Date, description = "Its day", example = "2026-11-23"),
-        ("layout" = Option<String>, Query, description = "Its layout; that of the agreement when not given, else the canonical one", example = "canonical"),
-        ("check" = Option<bool>, Query, description = "Only say what would be read; nothing is kept"),
+        ("counterparty" = String, Path, description = "The counterparty, such as `bank` or `sp:ID`", example = "bank"),
+        ("day" = String, Query, format = Date, description = "Day of the file", example = "2026-11-23"),
+        ("layout" = Option<String>, Query, description = "Layout of the file; defaults to the agreement's, or else the canonical layout", example = "canonical"),
+        ("check" = Option<bool>, Query, description = "Only validate the file; nothing is stored"),
         ("Idempotency-Key" = Option<String>, Header, description = "Not needed: the same bytes again change nothing"),
     ),
     request_body(content = String, content_type = "text/csv"),
     responses(
-        (status = 202, description = "Taken; it is being matched", body = TakenBody),
+        (status = 202, description = "Imported; matching has started", body = TakenBody),
         (status = 200, description = "The same bytes again, or the result of a check", body = SeenBody),
     ),
 )]
@@ -145,26 +145,26 @@ async fn send(State(api): State<ApiState>, request: Request) -> Answer {
     let query = call.query(&["day", "layout", "check"])?;
     let counterparty = field::id("counterparty", call.param("counterparty"))?;
     let day = day_of(query.required("day")?)?;
-    // Before a byte is stored; the state machine would refuse it only afterwards.
+    // Checked before anything is stored; the state machine would refuse only after the upload.
     if call.staff()?.sp.is_some_and(|own| counterparty != Counterparty::Sp(own)) {
         return Err(Refusal::NotPermitted.into());
     }
     Box::pin(take(&api, &call, &query, Offer { counterparty, day, layout: None }, (body, announced))).await
 }
 
-/// Send the SP's own file of a day.
+/// Upload the SP's own file of a day.
 ///
-/// As `POST /v1/reconciliations/{counterparty}/files` does, up to 32 MiB. Signed.
+/// Signed. Like `POST /v1/reconciliations/{counterparty}/files`, for at most 32 MiB.
 #[utoipa::path(
     post, path = "/v1/sp/reconciliation-files/{day}", tag = "sp", operation_id = "sp_send_reconciliation_file",
     params(
-        ("day" = String, Path, format = Date, description = "Its day", example = "2026-11-23"),
-        ("layout" = Option<String>, Query, description = "Its layout; that of the agreement when not given, else the canonical one", example = "canonical"),
-        ("check" = Option<bool>, Query, description = "Only say what would be read; nothing is kept"),
+        ("day" = String, Path, format = Date, description = "Day of the file", example = "2026-11-23"),
+        ("layout" = Option<String>, Query, description = "Layout of the file; defaults to the agreement's, or else the canonical layout", example = "canonical"),
+        ("check" = Option<bool>, Query, description = "Only validate the file; nothing is stored"),
     ),
     request_body(content = String, content_type = "text/csv"),
     responses(
-        (status = 202, description = "Taken; it is being matched", body = TakenBody),
+        (status = 202, description = "Imported; matching has started", body = TakenBody),
         (status = 200, description = "The same bytes again, or the result of a check", body = SeenBody),
     ),
 )]
@@ -178,7 +178,7 @@ async fn send_own(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 async fn take(api: &ApiState, call: &ApiRequest, query: &Query, offer: Offer, body: (Body, Option<u64>)) -> Answer {
     let layout = query.get("layout").map(|name| field::id("layout", name)).transpose()?;
     let is_check = query.flag("check")?;
-    // Before a gigabyte has come in vain.
+    // Validate the key before receiving what may be a gigabyte.
     if call.headers().contains_key(IDEMPOTENCY_KEY) {
         call.key()?;
     }
@@ -188,7 +188,7 @@ async fn take(api: &ApiState, call: &ApiRequest, query: &Query, offer: Offer, bo
         .iter()
         .any(|encoding| !encoding.as_bytes().eq_ignore_ascii_case(b"identity"))
     {
-        return Err(Problem::field(EdgeCode::UnsupportedMediaType, "content-encoding", "a file is sent as it is"));
+        return Err(Problem::field(EdgeCode::UnsupportedMediaType, "content-encoding", "send the file uncompressed"));
     }
     let awaited =
         Awaited::of(&api.context, Offer { layout, ..offer }).await.map_err(|error| match Problem::from(error) {
@@ -209,7 +209,7 @@ async fn take(api: &ApiState, call: &ApiRequest, query: &Query, offer: Offer, bo
     })
 }
 
-/// The body, with the length that was announced, as a paper that is not kept yet. It may take long, but must not stand still.
+/// Streams the body into an uncommitted blob. The timeout applies to each frame, not to the whole upload.
 async fn stored(api: &ApiState, (mut body, announced): (Body, Option<u64>)) -> Result<Finished, Problem> {
     let (context, bytes_max) = (&api.context, api.context.settings.accounting.file_bytes_max);
     let failed = |error: PaperError| Problem::from(not_stored(context, &error));

@@ -1,4 +1,4 @@
-//! Adjustments (调账): made, approved by a second person, undone by two (accounting 4.3).
+//! Adjustments (调账), their approval and their reversal (accounting 4.3).
 
 use axum::extract::State;
 use mpss_core::caller::CallerRequest;
@@ -25,35 +25,35 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-/// Differences that are decided in one way.
+/// A request to resolve differences, all with the same resolution.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = Adjust)]
 struct AdjustAsk {
-    /// The differences.
+    /// Ids of the differences.
     #[schema(min_items = 1, max_items = 500, example = json!(["D20260101120000000-44-00001"]))]
     difference_ids: Vec<String>,
     /// `their_word`, `give_back`, `into_wallet`, `claim`, `sp_bears`, `write_off` or `explain`.
     #[schema(example = "write_off")]
     way: String,
-    /// The reason, for the record.
+    /// Reason, kept for audit.
     #[schema(max_length = 200, example = "confirmed with the bank")]
     note: Option<String>,
-    /// The SP that bears a difference which names none.
+    /// The SP to charge for a difference that names no SP.
     #[schema(example = "S20260101120000000-44-00001")]
     sp_id: Option<String>,
 }
 
-/// An adjustment, as a request has left it.
+/// Status of an adjustment after a request.
 #[derive(Debug, Serialize, ToSchema)]
 pub(super) struct AdjustmentMoved {
-    /// Its id.
+    /// Id of the adjustment.
     #[schema(example = "J20260101120000000-44-00001")]
     pub(super) adjustment_id: String,
-    /// `proposed` while it waits for a second person, `posted`, `refused` or `reversed`.
+    /// `proposed` (pending approval), `posted`, `refused` or `reversed`.
     #[schema(example = "proposed")]
     pub(super) status: &'static str,
-    /// Sum of its items, whatever their side.
+    /// Sum of the absolute amounts of its items, in fen.
     fen: i64,
     /// The approval request, if a checker is needed. It is decided at `POST /v1/acts/{id}/decision`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -71,7 +71,7 @@ impl AdjustmentMoved {
         }
     }
 
-    /// As it was when it was made: a repeated request gets the first answer.
+    /// Returns the status at creation, so that a repeated request gets the first response.
     pub(super) fn when_made(row: &Adjustment) -> Self {
         Self::of(row, if row.approval.is_some() { AdjustmentStatus::Proposed } else { AdjustmentStatus::Posted })
     }
@@ -83,33 +83,33 @@ impl AdjustmentMoved {
 struct AdjustmentBody<'a> {
     #[serde(flatten)]
     moved: AdjustmentMoved,
-    /// What it decides.
+    /// The differences that it resolves.
     decisions: Vec<AdjustmentDecision<'a>>,
-    /// Its maker; empty when the agreement has decided.
+    /// Staff user who made it; empty if the agreement resolved it automatically.
     by: &'a str,
-    /// Its second person; empty without one.
+    /// Staff user who approved or rejected it; empty if there is none.
     decided_by: &'a str,
-    /// The adjustment that it undoes.
+    /// The adjustment that this one reverses.
     reverses: Option<String>,
-    /// The newest adjustment that is to undo it.
+    /// The newest adjustment that reverses this one, or proposes to.
     reversal: Option<String>,
     /// Time of its last change.
     #[schema(format = DateTime)]
     at: String,
 }
 
-/// The decision of one difference.
+/// The resolution of one difference.
 #[derive(Debug, Serialize, ToSchema)]
 struct AdjustmentDecision<'a> {
-    /// The difference.
+    /// Id of the difference.
     #[schema(example = "D20260101120000000-44-00001")]
     difference_id: String,
-    /// The way.
+    /// The resolution.
     #[schema(example = "write_off")]
     way: &'static str,
     /// The reason; may be empty.
     note: &'a str,
-    /// The item that it was made about; positive in credit.
+    /// The suspense item at the time of the decision, in fen; positive for a credit.
     item_fen: i64,
 }
 
@@ -133,13 +133,13 @@ impl<'a> AdjustmentBody<'a> {
     }
 }
 
-/// A reason, which may be empty.
+/// Validates an optional reason.
 pub(super) fn note(note: Option<&str>) -> Result<String, Problem> {
     note.filter(|note| !note.is_empty())
         .map_or(Ok(String::new()), |note| text::text("note", note, text::REASON_CHARS_MAX))
 }
 
-/// Proposes `verb`, and gives the adjustment that it came to.
+/// Proposes `verb` and returns the resulting adjustment.
 pub(super) async fn adjusted(
     api: &ApiState,
     request: CallerRequest,
@@ -155,9 +155,10 @@ fn made((row, reply): (Adjustment, Reply)) -> axum::response::Response {
     response::created(&AdjustmentMoved::when_made(&row), &reply, &format!("/v1/adjustments/{}", row.id))
 }
 
-/// Decide differences.
+/// Resolve differences.
 ///
-/// All or none. From the agreement's `approval_from_fen` on, and always for `into_wallet` and `sp_bears`, it waits for a second person.
+/// Resolves all or none. Approval is needed at or above the agreement's `approval_from_fen`, and always for
+/// `into_wallet` and `sp_bears`.
 #[utoipa::path(
     post, path = "/v1/adjustments", tag = "accounting", operation_id = "make_adjustment", request_body = AdjustAsk,
     responses((status = 201, description = "Posted, or proposed", body = AdjustmentMoved)),
@@ -177,7 +178,7 @@ async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 /// A page of adjustments.
 #[derive(Debug, Serialize, ToSchema)]
 struct AdjustmentPage<'a> {
-    /// The oldest first.
+    /// Adjustments, oldest first.
     adjustments: Vec<AdjustmentBody<'a>>,
     /// Cursor of the next page; absent on the last one.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -188,9 +189,9 @@ struct AdjustmentPage<'a> {
 #[utoipa::path(
     get, path = "/v1/adjustments", tag = "accounting", operation_id = "list_adjustments",
     params(
-        ("status" = Option<String>, Query, description = "In this status only: `proposed`, `posted`, `refused` or `reversed`", example = "proposed"),
-        ("cursor" = Option<String>, Query, description = "`next_cursor` of the page before", example = "J20260101120000000-44-00001"),
-        ("limit" = Option<u32>, Query, description = "Adjustments on the page, 1 to 5000; 1000 when not given"),
+        ("status" = Option<String>, Query, description = "Filter by status: `proposed`, `posted`, `refused` or `reversed`", example = "proposed"),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page", example = "J20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, description = "Page size, 1 to 5000; default 1000"),
     ),
     responses((status = 200, description = "A page", body = AdjustmentPage<'_>)),
 )]
@@ -212,7 +213,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 #[utoipa::path(
     get, path = "/v1/adjustments/{id}", tag = "accounting", operation_id = "show_adjustment",
     params(("id" = String, Path, description = "The adjustment", example = "J20260101120000000-44-00001")),
-    responses((status = 200, description = "The adjustment, with its maker and its second person", body = AdjustmentBody<'_>)),
+    responses((status = 200, description = "The adjustment, with its maker and checker", body = AdjustmentBody<'_>)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (id, _): (AdjustmentId, _) = (call.id()?, call.query(&[])?);
@@ -221,19 +222,19 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     Ok(response::found(&AdjustmentBody::of(row)))
 }
 
-/// The wish to undo an adjustment.
+/// A request to reverse an adjustment.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = ReverseAdjustment)]
 struct ReversalAsk {
-    /// The reason, for the record.
+    /// Reason, kept for audit.
     #[schema(max_length = 200, example = "the bank has found it")]
     note: Option<String>,
 }
 
-/// Propose to undo an adjustment.
+/// Request the reversal of an adjustment.
 ///
-/// By a new one, which posts the opposite once a second person approves.
+/// Creates a new adjustment that posts the opposite entries once it is approved.
 #[utoipa::path(
     post, path = "/v1/adjustments/{id}/reversal", tag = "accounting", operation_id = "reverse_adjustment",
     params(("id" = String, Path, description = "The adjustment", example = "J20260101120000000-44-00001")),

@@ -1,5 +1,5 @@
-//! Many differences decided by one file (accounting 4.3): each line has a result of its own, and the good ones become one
-//! adjustment, so that the checker gets one list with one sum.
+//! Bulk resolution of differences from a CSV file (accounting 4.3). Each line has its own result. The valid lines form
+//! one adjustment, so that the checker approves one list with one total.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,55 +26,55 @@ pub(super) fn routes() -> Vec<Route> {
     vec![route!(send, ReconAdjust).unmasked()]
 }
 
-/// Lines of one file at most.
+/// Maximum number of lines in a file.
 const LINES_MAX: usize = 20_000;
 
-/// Result of a file of decisions.
+/// Result of a file of resolutions.
 #[derive(Debug, Default, Serialize, ToSchema)]
 struct DifferenceFileResult {
-    /// Lines that are in an adjustment.
+    /// Number of lines that are in an adjustment.
     taken: usize,
-    /// Lines that were refused.
+    /// Number of refused lines.
     refused: usize,
-    /// Lines without a way; they have no result.
+    /// Number of lines without a resolution. They have no result.
     passed_over: usize,
-    /// One for every 500 lines that have a way, unless all of them were refused.
+    /// One adjustment for every 500 lines with a resolution, unless all of them were refused.
     adjustments: Vec<AdjustmentMoved>,
-    /// Each line that has a way, in the order of the file.
+    /// Result of each line with a resolution, in file order.
     lines: Vec<DifferenceLine>,
 }
 
 /// Result of one line.
 #[derive(Debug, Default, Serialize, ToSchema)]
 struct DifferenceLine {
-    /// The line in the file; the header is line 1.
+    /// Line number; the header is line 1.
     #[schema(example = 2)]
     line: u64,
-    /// The difference, when the line could be read.
+    /// Id of the difference, if the line could be parsed.
     #[serde(skip_serializing_if = "Option::is_none")]
     difference_id: Option<String>,
-    /// The adjustment that has it.
+    /// Id of the adjustment that contains the line.
     #[serde(skip_serializing_if = "Option::is_none")]
     adjustment_id: Option<String>,
-    /// `posted`, `proposed` while it waits for a second person, or `refused`.
+    /// `posted`, `proposed` (pending approval) or `refused`.
     #[schema(example = "posted")]
     status: &'static str,
-    /// The code of its refusal.
+    /// Error code, if the line was refused.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "way_not_possible")]
     refused: Option<&'static str>,
-    /// The column to blame and what is wrong with it.
+    /// The invalid column and the reason.
     #[serde(skip_serializing_if = "Option::is_none")]
     detail: Option<String>,
 }
 
-/// A line's number, and what it decides.
+/// A line number and the decision on that line.
 type Line = (u64, Result<Decision, Problem>);
 
-/// The lines that have a way, and the number of the others. Columns that say nothing here are passed over: the file is
-/// usually the list of differences, filled in.
+/// Returns the lines with a resolution, and the number of other lines. Unknown columns are ignored, because the file is
+/// usually an edited export of the differences.
 fn read(content_type: &str, bytes: &[u8]) -> Result<(Vec<Line>, usize), Problem> {
-    let nothing = || Problem::field(EdgeCode::InvalidText, "body", "the first line names the columns");
+    let nothing = || Problem::field(EdgeCode::InvalidText, "body", "the first line must name the columns");
     let CsvFile { header, rows } =
         CsvFile::read(&csv_file::decode(content_type, bytes)?, LINES_MAX).ok_or_else(nothing)?;
     if rows.len() > LINES_MAX {
@@ -105,7 +105,7 @@ fn read(content_type: &str, bytes: &[u8]) -> Result<(Vec<Line>, usize), Problem>
     Ok((lines, passed_over))
 }
 
-/// The decisions of `lines` that can be made, each difference once.
+/// Returns the valid decisions in `lines`, at most one for each difference.
 fn possible(state: &ProvinceState, lines: &[Line]) -> Vec<Decision> {
     let mut seen = BTreeSet::new();
     let decisions = lines.iter().filter_map(|(_, decision)| decision.as_ref().ok());
@@ -115,10 +115,11 @@ fn possible(state: &ProvinceState, lines: &[Line]) -> Vec<Decision> {
         .collect()
 }
 
-/// Decide differences by a file.
+/// Resolve differences from a file.
 ///
-/// CSV with the columns `difference_id` and `way`, and `note` and `sp_id` if wanted; others are passed over, as are lines
-/// without a way. Up to 20 000 lines and 8 MiB. After a 503 or 504 send it again with the same key.
+/// CSV with the columns `difference_id` and `way`, and optionally `note` and `sp_id`. Other columns and lines without a
+/// resolution are skipped. At most 20 000 lines and 8 MiB. After a 503 or 504, send it again with the same idempotency
+/// key.
 #[utoipa::path(
     post, path = "/v1/difference-files", tag = "accounting", operation_id = "send_difference_file",
     request_body(content = String, content_type = "text/csv"),
@@ -135,7 +136,7 @@ async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (mut result, mut last) = (DifferenceFileResult { passed_over, ..DifferenceFileResult::default() }, None);
     for (part, lines) in (0..).zip(lines.chunks(DECISIONS_MAX)) {
         let state = rows::newest(&api).await?;
-        // Also when none is possible: they may have been made by this very request, and then the log says so.
+        // Propose even an empty list: an earlier attempt may have made these decisions, and then its reply is replayed.
         let decisions = possible(&state, lines);
         let verb = Verb::Adjust(Adjust { decisions });
         let made = match adjustments::adjusted(&api, call.request(key.of_line(part), &sha256), verb).await {

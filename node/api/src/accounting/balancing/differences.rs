@@ -1,4 +1,4 @@
-//! Differences, with both sides beside each other (accounting 3.5).
+//! Reconciliation differences, with both sides' entries (accounting 3.5).
 
 use axum::extract::State;
 use mpss_core::accounting::differences::{Filter, ways_of};
@@ -22,20 +22,20 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-/// Something that two books do not agree on (差错).
+/// A difference between our books and a counterparty's (差错).
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Difference)]
 struct DifferenceBody<'a> {
-    /// Its id.
+    /// Id of the difference.
     #[schema(example = "D20260101120000000-44-00001")]
     difference_id: String,
-    /// The other side.
+    /// The counterparty.
     #[schema(example = "bank")]
     counterparty: String,
-    /// The day of the file that showed it, or of the call.
+    /// Day of the file that revealed it, or of the call.
     #[schema(format = Date, example = "2026-11-23")]
     day: String,
-    /// The run that has spoken of it last.
+    /// The run that last reported it.
     run_id: Option<String>,
     /// Its class, such as `theirs_only` (长款), `ours_only` (短款), `amount_differs` or `in_doubt`.
     #[schema(example = "theirs_only")]
@@ -43,20 +43,20 @@ struct DifferenceBody<'a> {
     /// `open`, `proposed`, `decided`, `to_look_at` or `gone`.
     #[schema(example = "open")]
     status: &'static str,
-    /// Our line; null when we have none.
+    /// Our entry; null if we have none.
     ours: Option<SideBody<'a>>,
-    /// Their line; null when they have none.
+    /// The counterparty's entry; null if it has none.
     theirs: Option<SideBody<'a>>,
-    /// What they have more than our books.
+    /// The counterparty's amount less ours, in fen.
     fen: i64,
-    /// What it holds in suspense now; positive in credit.
+    /// Amount currently in suspense, in fen; positive for a credit.
     item_fen: i64,
-    /// When it was found.
+    /// Time at which it was found.
     #[schema(format = DateTime)]
     since: String,
-    /// Accounting days since then.
+    /// Age in accounting days.
     age_days: u32,
-    /// What is known of a call in doubt: `unknown`, `done`, `not_done`, `declined` or `disputed`.
+    /// Outcome of a call in doubt: `unknown`, `done`, `not_done`, `declined` or `disputed`.
     #[schema(example = "unknown")]
     verdict: &'static str,
     /// The order concerned; its timeline is at /v1/orders/{id}.
@@ -66,36 +66,36 @@ struct DifferenceBody<'a> {
     msisdn_masked: Option<String>,
     /// The SP concerned.
     sp_id: Option<String>,
-    /// The newest adjustment about it.
+    /// The newest adjustment that resolves it.
     adjustment_id: Option<String>,
-    /// The day by which a claim is to be paid.
+    /// Due date of a claim.
     #[schema(format = Date)]
     claim_due: Option<String>,
-    /// The ways in which it can be decided now.
+    /// The resolutions that are currently allowed.
     possible_ways: Vec<&'static str>,
 }
 
-/// One side's line.
+/// One side's entry.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = DifferenceSide)]
 struct SideBody<'a> {
-    /// Its number among our lines, or in their file; 0 when it has none.
+    /// Position among our entries, or line number in their file; 0 if there is none.
     line: u64,
-    /// Its kind as written.
+    /// Kind, as written.
     kind: &'a str,
     /// Our id as written; may be empty.
     our_id: &'a str,
     /// Their id; may be empty.
     their_id: &'a str,
-    /// This side's time of it.
+    /// Time according to this side.
     time: Option<String>,
-    /// Its amount.
+    /// Amount in fen.
     amount_fen: i64,
-    /// Its fee.
+    /// Fee in fen.
     fee_fen: i64,
-    /// Its status as written, or a call's phase.
+    /// Status as written, or the phase of a call.
     status: &'a str,
-    /// This side's day of it.
+    /// Day according to this side.
     day: Option<String>,
     /// Why it is unreadable or rejected, or a statement's remittance text; may be empty.
     note: &'a str,
@@ -147,9 +147,9 @@ impl<'a> DifferenceBody<'a> {
 /// A page of differences.
 #[derive(Debug, Serialize, ToSchema)]
 struct DifferencePage<'a> {
-    /// The oldest first.
+    /// Differences, oldest first.
     differences: Vec<DifferenceBody<'a>>,
-    /// Their number on all pages.
+    /// Number of differences on all pages.
     total: usize,
     /// Cursor of the next page; absent on the last one.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -158,18 +158,18 @@ struct DifferencePage<'a> {
 
 /// List differences.
 ///
-/// As CSV the list is whole, and has the empty columns `way` and `note`: fill them in and send it to `/v1/difference-files`.
+/// The CSV is not paged and has the empty columns `way` and `note`. Fill them in and send it to `/v1/difference-files`.
 #[utoipa::path(
     get, path = "/v1/differences", tag = "accounting", operation_id = "list_differences",
     params(
-        ("run_id" = Option<String>, Query, description = "Of this run only", example = "X20260101120000000-44-00001"),
-        ("class" = Option<String>, Query, example = "theirs_only", description = "Of this class only: `unreadable`, `repeated_line`, `unknown_order`, `undone_here`, `late_acceptance`, `theirs_only`, `status_differs`, `amount_differs`, `fee_differs`, `wrong_day`, `matched`, `waiting`, `ours_only`, `in_doubt` or `billing_rejected`; a matched one is what a file differs by within the tolerance"),
-        ("status" = Option<String>, Query, description = "In this status only: `open`, `proposed`, `decided`, `to_look_at` or `gone`", example = "open"),
-        ("counterparty" = Option<String>, Query, description = "With this counterparty only", example = "bank"),
-        ("day" = Option<String>, Query, format = Date, description = "Of this day only", example = "2026-11-23"),
-        ("format" = Option<String>, Query, description = "`json` or `csv`; by the header Accept when not given", example = "json"),
-        ("cursor" = Option<String>, Query, description = "`next_cursor` of the page before", example = "D20260101120000000-44-00001"),
-        ("limit" = Option<u32>, Query, description = "Differences on the page, 1 to 5000; 1000 when not given"),
+        ("run_id" = Option<String>, Query, description = "Filter by run", example = "X20260101120000000-44-00001"),
+        ("class" = Option<String>, Query, example = "theirs_only", description = "Filter by class: `unreadable`, `repeated_line`, `unknown_order`, `undone_here`, `late_acceptance`, `theirs_only`, `status_differs`, `amount_differs`, `fee_differs`, `wrong_day`, `matched`, `waiting`, `ours_only`, `in_doubt` or `billing_rejected`; `matched` is a difference within the tolerance"),
+        ("status" = Option<String>, Query, description = "Filter by status: `open`, `proposed`, `decided`, `to_look_at` or `gone`", example = "open"),
+        ("counterparty" = Option<String>, Query, description = "Filter by counterparty", example = "bank"),
+        ("day" = Option<String>, Query, format = Date, description = "Filter by day", example = "2026-11-23"),
+        ("format" = Option<String>, Query, description = "`json` or `csv`; defaults to the Accept header", example = "json"),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page", example = "D20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, description = "Page size, 1 to 5000; default 1000"),
     ),
     responses((status = 200, description = "A page, or the file", content((DifferencePage<'_> = "application/json"), (String = "text/csv")))),
 )]

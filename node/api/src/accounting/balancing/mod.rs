@@ -1,4 +1,4 @@
-//! Balancing (平账, accounting 4): differences, the items of `suspense`, and the adjustments that end them.
+//! Balancing (平账, accounting 4): differences, suspense items, and the adjustments that resolve them.
 
 use crate::access::Route;
 

@@ -1,4 +1,4 @@
-//! The items of `suspense` (挂账) and their ages (accounting 4.2, 4.3).
+//! Suspense items (挂账) and their ageing (accounting 4.2, 4.3).
 
 use axum::extract::State;
 use mpss_core::accounting::differences::{BANDS, ageing};
@@ -16,12 +16,12 @@ pub(super) fn routes() -> Vec<Route> {
     vec![route!(show, AccountingRead).unmasked()]
 }
 
-/// The account `suspense`. Amounts are positive in credit: the other side has more than our books.
+/// The `suspense` account. A credit is positive: the counterparty's books show more than ours.
 #[derive(Debug, Serialize, ToSchema)]
 struct Suspense {
-    /// Its balance, which is the sum of all items.
+    /// Balance in fen, which is the sum of all items.
     balance_fen: i64,
-    /// Its items, the oldest first.
+    /// Items, oldest first.
     items: Vec<SuspenseItem>,
     /// Cursor of the next page of items; absent on the last one.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -30,31 +30,31 @@ struct Suspense {
     ageing: Vec<SuspenseBand>,
 }
 
-/// What one difference holds in suspense.
+/// The amount that one difference holds in suspense.
 #[derive(Debug, Serialize, ToSchema)]
 struct SuspenseItem {
-    /// The difference.
+    /// Id of the difference.
     #[schema(example = "D20260101120000000-44-00001")]
     difference_id: String,
-    /// The other side.
+    /// The counterparty.
     #[schema(example = "bank")]
     counterparty: String,
-    /// Its amount.
+    /// Amount in fen.
     fen: i64,
-    /// When it was found.
+    /// Time at which the difference was found.
     #[schema(format = DateTime)]
     since: String,
-    /// Accounting days since then.
+    /// Age in accounting days.
     age_days: u32,
     /// The class of the difference.
     #[schema(example = "theirs_only")]
     kind: &'static str,
 }
 
-/// The items of one counterparty in one band of ages.
+/// The items of one counterparty in one age band.
 #[derive(Debug, Serialize, ToSchema)]
 struct SuspenseBand {
-    /// The other side.
+    /// The counterparty.
     #[schema(example = "bank")]
     counterparty: String,
     /// In days: `0_to_1`, `2_to_3`, `4_to_7`, `8_to_30` or `over_30`.
@@ -62,9 +62,9 @@ struct SuspenseBand {
     band: &'static str,
     /// Number of items.
     items: u64,
-    /// Sum of those in debit.
+    /// Sum of the debit items, in fen.
     debit_fen: i64,
-    /// Sum of those in credit.
+    /// Sum of the credit items, in fen.
     credit_fen: i64,
 }
 
@@ -72,10 +72,10 @@ struct SuspenseBand {
 #[utoipa::path(
     get, path = "/v1/suspense", tag = "accounting", operation_id = "show_suspense",
     params(
-        ("cursor" = Option<String>, Query, description = "`next_cursor` of the page before", example = "D20260101120000000-44-00001"),
-        ("limit" = Option<u32>, Query, description = "Items on the page, 1 to 5000; 1000 when not given"),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page", example = "D20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, description = "Page size, 1 to 5000; default 1000"),
     ),
-    responses((status = 200, description = "Of the province whose node is asked", body = Suspense)),
+    responses((status = 200, description = "The account of this node's province", body = Suspense)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let query = call.query(&["cursor", "limit"])?;

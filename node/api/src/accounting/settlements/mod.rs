@@ -1,5 +1,4 @@
-//! Settlements (结算单, accounting 5.5): drawn, approved by a second person, shown; statements and payouts have files of
-//! their own.
+//! Settlements (结算单, accounting 5.5), with submodules for statements and payouts.
 
 use axum::extract::State;
 use mpss_core::caller::CallerRequest;
@@ -36,52 +35,52 @@ pub(super) fn routes() -> Vec<Route> {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Settlement)]
 struct SettlementBody {
-    /// Its id.
+    /// Id of the settlement.
     #[schema(example = "N20260101120000000-44-00001")]
     settlement_id: String,
-    /// With whom.
+    /// The counterparty.
     #[schema(example = "sp:S20260101120000000-44-00001")]
     counterparty: String,
-    /// Of a `period`, or the return of a `reserve`.
+    /// `period`, or `reserve` for the release of a reserve.
     #[schema(example = "period")]
     kind: &'static str,
-    /// Its first day.
+    /// First day covered.
     #[schema(format = Date, example = "2026-11-23")]
     from_day: String,
-    /// Its last day.
+    /// Last day covered.
     #[schema(format = Date, example = "2026-11-23")]
     upto_day: String,
-    /// `drawn` while it waits for a second person, `approved`, `instructed`, `paid`, `returned` or `rejected`.
+    /// `drawn` (pending approval), `approved`, `instructed`, `paid`, `returned` or `rejected`.
     #[schema(example = "approved")]
     status: &'static str,
-    /// What was sold, taken or paid in.
+    /// Sales, debits or deposits, in fen.
     #[schema(example = 15030)]
     sales_fen: i64,
-    /// What was reversed or refunded.
+    /// Reversals and refunds, in fen.
     #[schema(example = 1000)]
     back_fen: i64,
-    /// Our fees less those given back; of others than SPs, theirs.
+    /// For an SP, our fees less refunded fees; for other counterparties, their fees.
     #[schema(example = 85)]
     fees_fen: i64,
-    /// From earlier settlements, parkings and adjustments; positive when we owe it.
+    /// Amount from earlier settlements, suspense postings and adjustments; positive if we owe it.
     #[schema(example = 0)]
     carried_in_fen: i64,
-    /// Put into the reserve; negative when it is taken from there.
+    /// Amount added to the reserve; negative if it is released from the reserve.
     #[schema(example = 702)]
     reserve_fen: i64,
-    /// Left for the next settlement: negative as a debt, positive when it is below the minimum of a payout.
+    /// Amount carried to the next settlement: negative for a debt, positive if it is below the minimum payout.
     #[schema(example = 0)]
     carried_fen: i64,
     /// The debt that is carried; never negative.
     #[schema(example = 0)]
     debt_fen: i64,
-    /// To be paid by us.
+    /// Amount that we pay, in fen.
     #[schema(example = 13243)]
     payout_fen: i64,
-    /// To be paid by them.
+    /// Amount that the counterparty pays, in fen.
     #[schema(example = 0)]
     expected_fen: i64,
-    /// The day on which that is due.
+    /// Due date of the payment.
     #[schema(format = Date, example = "2026-11-24")]
     due_on: String,
     /// The day on which it was paid.
@@ -90,10 +89,10 @@ struct SettlementBody {
     /// Reference of its newest payout: 16 digits.
     #[schema(example = "4426112400000001")]
     payout_reference: Option<String>,
-    /// Its maker; empty for the return of a reserve. An SP is not told.
+    /// Staff user who made it; empty for the release of a reserve. Hidden from SPs.
     #[serde(skip_serializing_if = "Option::is_none")]
     by: Option<String>,
-    /// Its second person; empty without one. An SP is not told.
+    /// Staff user who approved or rejected it; empty if there is none. Hidden from SPs.
     #[serde(skip_serializing_if = "Option::is_none")]
     decided_by: Option<String>,
     /// The approval request, if a checker is needed. It is decided at `POST /v1/acts/{id}/decision`.
@@ -103,7 +102,7 @@ struct SettlementBody {
 }
 
 impl SettlementBody {
-    /// As the caller of `call` may see it.
+    /// Describes `row` as the caller of `call` may see it.
     fn of(call: &ApiRequest, row: &Settlement) -> Self {
         let is_sp = call.sp().is_ok() || call.caller.rights().is_some_and(|rights| rights.sp.is_some());
         Self {
@@ -131,13 +130,13 @@ impl SettlementBody {
         }
     }
 
-    /// As it was in `status`, before any payout: a repeated request gets the first answer.
+    /// Resets it to `status` before any payout, so that a repeated request gets the first response.
     fn before_payout(self, status: SettlementStatus) -> Self {
         Self { status: status.name(), paid_on: None, payout_reference: None, ..self }
     }
 }
 
-/// Proposes `verb`, and gives the settlement that it came to.
+/// Proposes `verb` and returns the resulting settlement.
 async fn settled(api: &ApiState, request: CallerRequest, verb: Verb) -> Result<(Settlement, Reply), Problem> {
     let reply = api.propose(request, verb).await?;
     let Outcome::Settlement(id) = reply.outcome else { return Err(unexpected(&reply)) };
@@ -149,22 +148,22 @@ fn found(state: &ProvinceState, id: SettlementId) -> Result<&Settlement, Problem
     state.settlement(id).ok_or_else(|| Problem::not_found(Refusal::SettlementNotFound))
 }
 
-/// What is to be settled.
+/// A request to create a settlement.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = Settle)]
 struct SettleAsk {
-    /// With whom, such as sp:ID, agent:NAME, bank, ismp, recharge, upp or upp_accounts.
+    /// The counterparty, such as sp:ID, agent:NAME, bank, ismp, recharge, upp or upp_accounts.
     #[schema(example = "sp:S20260101120000000-44-00001")]
     counterparty: String,
-    /// The last day; it must be cut. The first is the day after those that are settled.
+    /// Last day to settle, which must be cut. The settlement begins after the last settled day.
     #[schema(format = Date, example = "2026-11-23")]
     upto_day: String,
 }
 
-/// Draw a settlement.
+/// Create a settlement.
 ///
-/// From the agreement's `approval_from_fen` on it waits for a second person.
+/// Approval is needed at or above the agreement's `approval_from_fen`.
 #[utoipa::path(
     post, path = "/v1/settlements", tag = "accounting", operation_id = "make_settlement", request_body = SettleAsk,
     responses((status = 201, description = "Drawn, or approved", body = SettlementBody)),
@@ -185,25 +184,25 @@ async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 /// A page of settlements.
 #[derive(Debug, Serialize, ToSchema)]
 struct SettlementPage {
-    /// The oldest first.
+    /// Settlements, oldest first.
     settlements: Vec<SettlementBody>,
     /// Cursor of the next page; absent on the last one.
     #[serde(skip_serializing_if = "Option::is_none")]
     next_cursor: Option<String>,
 }
 
-/// Which settlements are listed.
+/// Query parameters of the list of settlements.
 #[derive(IntoParams)]
 #[into_params(parameter_in = Query)]
 #[expect(dead_code, reason = "describes what `page` reads")]
 struct Listing {
-    /// In this status only: `drawn`, `approved`, `instructed`, `paid`, `returned` or `rejected`
+    /// Filter by status: `drawn`, `approved`, `instructed`, `paid`, `returned` or `rejected`
     #[param(example = "approved")]
     status: Option<String>,
-    /// `next_cursor` of the page before
+    /// `next_cursor` of the previous page
     #[param(example = "N20260101120000000-44-00001")]
     cursor: Option<String>,
-    /// Settlements on the page, 1 to 5000; 1000 when not given
+    /// Page size, 1 to 5000; default 1000
     limit: Option<u32>,
 }
 
@@ -225,7 +224,7 @@ async fn page(api: &ApiState, call: &ApiRequest, query: &Query, with: Option<Cou
 /// List settlements.
 #[utoipa::path(
     get, path = "/v1/settlements", tag = "accounting", operation_id = "list_settlements",
-    params(("counterparty" = Option<String>, Query, description = "With this counterparty only", example = "bank"), Listing),
+    params(("counterparty" = Option<String>, Query, description = "Filter by counterparty", example = "bank"), Listing),
     responses((status = 200, description = "A page", body = SettlementPage)),
 )]
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {

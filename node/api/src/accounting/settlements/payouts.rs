@@ -1,4 +1,4 @@
-//! Payouts (出款, accounting 5.6): the instruction to the bank, and the bank's word ahead of its statement.
+//! Payouts (出款, accounting 5.6): instruction files for the bank, and results reported before its statement.
 
 use axum::extract::State;
 use axum::http::header::{CACHE_CONTROL, ETAG};
@@ -28,7 +28,7 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-/// The id of the file that is the body.
+/// Header with the id of the file in the response body.
 const FILE_ID: HeaderName = HeaderName::from_static("mpss-payout-file-id");
 
 const FORMATS: [(&str, PayoutFormat); 3] = [
@@ -37,54 +37,55 @@ const FORMATS: [(&str, PayoutFormat); 3] = [
     (PayoutFormat::Csv.name(), PayoutFormat::Csv),
 ];
 
-/// Settlements to be paid by one file.
+/// A request to pay settlements with one file.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = InstructPayouts)]
 struct InstructAsk {
-    /// Approved settlements, or returned ones whose account was changed; those that pay nothing are passed over.
+    /// Approved settlements, or returned ones whose account has been changed. Those with nothing to pay are skipped.
     #[schema(min_items = 1, max_items = 1000, example = json!(["N20260101120000000-44-00001"]))]
     settlement_ids: Vec<String>,
-    /// `pain.001.001.09` as when not given, `pain.001` for short, or `csv`.
+    /// `pain.001.001.09` (default), its alias `pain.001`, or `csv`.
     #[schema(example = "csv")]
     format: Option<String>,
 }
 
-/// An instruction to the bank, without its account numbers.
+/// A payout file, without its account numbers.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = PayoutFile)]
 struct FileBody<'a> {
-    /// Its id.
+    /// Id of the file.
     #[schema(example = "I20260101120000000-44-00001")]
     payout_file_id: String,
     /// `pain.001.001.09` or `csv`.
     #[schema(example = "csv")]
     format: &'static str,
-    /// SHA-256 of its bytes, as the log has it.
+    /// SHA-256 of the file, as recorded in the log.
     sha256: String,
     /// Its payouts.
     payouts: Vec<PayoutLine>,
-    /// Who has released it.
+    /// Staff user who released it.
     by: &'a str,
-    /// When.
+    /// Time of the release.
     #[schema(format = DateTime)]
     at: String,
 }
 
-/// One transfer of an instruction.
+/// One transfer in a payout file.
 #[derive(Debug, Serialize, ToSchema)]
 struct PayoutLine {
     /// The settlement that it pays.
     #[schema(example = "N20260101120000000-44-00001")]
     settlement_id: String,
-    /// 16 digits, which come back on the bank's statement.
+    /// Reference of 16 digits, which the bank's statement repeats.
     #[schema(example = "4426112400000001")]
     payout_reference: String,
-    /// Its amount.
+    /// Amount in fen.
     amount_fen: i64,
 }
 
-/// The file, or what it is when the caller takes JSON only; `made` when this request has instructed it.
+/// Returns the file, or its description if the caller accepts only JSON. `made` is the reply if this request created
+/// it.
 async fn answer_with(
     api: &ApiState,
     call: &ApiRequest,
@@ -94,10 +95,11 @@ async fn answer_with(
 ) -> Answer {
     let file = state.payout_file(id).ok_or_else(|| Problem::not_found(Refusal::SettlementNotFound))?;
     let bytes = payout_files::render(&api.context, state, id).await.map_err(|error| match made {
-        // A 503 would say that nothing has happened.
-        Some(_) => {
-            Problem::detailed(EdgeCode::OutcomeUnknown, format!("{id} is instructed, and not rendered: {error}"))
-        }
+        // A 503 would mean that the request had no effect.
+        Some(_) => Problem::detailed(
+            EdgeCode::OutcomeUnknown,
+            format!("{id} is instructed, but could not be rendered: {error}"),
+        ),
         None => Problem::from(error).of_path(),
     })?;
     let payouts = file.payouts.iter().filter_map(|reference| state.payout(*reference)).map(|payout| PayoutLine {
@@ -133,8 +135,8 @@ async fn answer_with(
 
 /// Instruct payouts.
 ///
-/// Answers with the file for the bank, its id in `Location` and `Mpss-Payout-File-Id`; with a description of it when only
-/// JSON is accepted. From here on the settlements count as sent.
+/// Returns the file for the bank, with its id in `Location` and `Mpss-Payout-File-Id`, or its description if only JSON
+/// is accepted. The settlements then count as sent.
 #[utoipa::path(
     post, path = "/v1/payout-files", tag = "accounting", operation_id = "instruct_payouts", request_body = InstructAsk,
     responses((status = 201, description = "Instructed", content((FileBody<'_> = "application/json"), (String = "application/xml"), (String = "text/csv")))),
@@ -149,28 +151,28 @@ async fn instruct(State(api): State<ApiState>, call: ApiRequest) -> Answer {
             .as_deref()
             .map_or(Ok(PayoutFormat::Pain001), |word| field::choice("format", word, &FORMATS))?,
     });
-    // Nothing is marked as sent by a node that could not write the file.
+    // A node that cannot write the file must not mark anything as sent.
     api.pin_safe()?;
     let reply = api.propose(call.request(key, &ask), verb).await?;
     let Outcome::PayoutFile(id) = reply.outcome else { return Err(unexpected(&reply)) };
     answer_with(&api, &call, &rows::after(&api, &reply).await?, id, Some(&reply)).await
 }
 
-/// Get an instruction to the bank.
+/// Get a payout file.
 ///
-/// The same bytes from any node; a description of it when only JSON is accepted.
+/// Every node returns the same bytes, or a description if only JSON is accepted.
 #[utoipa::path(
     get, path = "/v1/payout-files/{id}", tag = "accounting", operation_id = "show_payout_file",
-    params(("id" = String, Path, description = "The instruction", example = "I20260101120000000-44-00001")),
+    params(("id" = String, Path, description = "The payout file", example = "I20260101120000000-44-00001")),
     responses((status = 200, description = "The file", content((FileBody<'_> = "application/json"), (String = "application/xml"), (String = "text/csv")))),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    // Never passed on: account numbers do not travel between provinces.
+    // Never forwarded: account numbers must not travel between provinces.
     let (id, _) = (call.id()?, call.query(&[])?);
     answer_with(&api, &call, &rows::newest(&api).await?, id, None).await
 }
 
-/// What the bank has said of a payout.
+/// The bank's result of a payout.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = RecordPayout)]
@@ -180,9 +182,9 @@ struct ResultAsk {
     result: String,
 }
 
-/// Record the bank's word on a payout.
+/// Record the bank's result of a payout.
 ///
-/// Ahead of the custody statement, which records it by itself.
+/// For a result that is known before the custody statement, whose import records it automatically.
 #[utoipa::path(
     post, path = "/v1/settlements/{id}/payout", tag = "accounting", operation_id = "record_payout",
     params(("id" = String, Path, description = "The settlement", example = "N20260101120000000-44-00001")),

@@ -1,4 +1,4 @@
-//! An SP's own settlements and statements, at its signed door (accounting 5.5).
+//! An SP's own settlements and statements, on the signed SP API (accounting 5.5).
 
 use axum::extract::State;
 use mpss_domain::accounting::Counterparty;

@@ -18,7 +18,7 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-/// The statement of settlement `id`; for `reader` only when it is that SP's own.
+/// Returns the statement of settlement `id`. An SP as `reader` gets only its own.
 pub(super) async fn of_settlement(api: &ApiState, id: SettlementId, reader: Option<SpId>) -> Answer {
     let state = rows::newest(api).await?;
     let row = super::found(&state, id)?;
@@ -33,7 +33,7 @@ pub(super) async fn of_day(api: &ApiState, call: &ApiRequest, sp: SpId) -> Answe
     let (day, with) = (rows::day("day", call.param("day"))?, Counterparty::Sp(sp));
     let state = rows::newest(api).await?;
     state.check_counterparty(&with).map_err(Problem::not_found)?;
-    // Whoever books a statement takes it for whole.
+    // A partial statement would be mistaken for a complete one.
     if day >= state.open_day() {
         return Err(Refusal::DayOpen.into());
     }
@@ -43,7 +43,7 @@ pub(super) async fn of_day(api: &ApiState, call: &ApiRequest, sp: SpId) -> Answe
 
 /// Get the statement of a settlement.
 ///
-/// Every line, then reserve and carried amounts, then `total`. The column `net_fen` sums to the payout.
+/// Lists every entry, then the reserve and carried amounts, then `total`. The column `net_fen` sums to the payout.
 #[utoipa::path(
     get, path = "/v1/settlements/{id}/statement", tag = "accounting", operation_id = "show_settlement_statement",
     params(("id" = String, Path, description = "The settlement", example = "N20260101120000000-44-00001")),

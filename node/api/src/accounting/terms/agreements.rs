@@ -37,8 +37,8 @@ const LONG_AGO: BusinessDay = BusinessDay(18_262);
 #[derive(IntoParams)]
 #[into_params(parameter_in = Path)]
 pub(super) struct With {
-    /// Such as bank, ismp, recharge, upp, upp_accounts, custody, sp:ID, agent:NAME, province:CODE; sp:* and agent:* are all
-    /// that have no agreement of their own
+    /// The counterparty, such as bank, ismp, recharge, upp, upp_accounts, custody, sp:ID, agent:NAME or province:CODE;
+    /// sp:* and agent:* apply to all that have no agreement of their own
     #[param(value_type = String, example = "bank")]
     pub(super) counterparty: Counterparty,
 }
@@ -49,47 +49,47 @@ impl With {
     }
 }
 
-/// The terms with a counterparty. What a change leaves out is as usual for that counterparty.
+/// The agreement with a counterparty. Omitted fields get the defaults for that counterparty.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = Agreement, example = json!({"authority": "theirs", "their_cut": "23:00", "settle": {"delay_days": 1}}))]
 struct AgreementWire {
-    /// As in the path.
+    /// The counterparty; must match the path.
     counterparty: Option<String>,
-    /// Must rise with each change; the next when not given.
+    /// Version, which must increase with each change. Defaults to the next.
     #[schema(minimum = 0)]
     version: Option<u64>,
-    /// First day that it counts for. When not given: today, and for a first version every day.
+    /// First day to which it applies. Defaults to today; a first version applies to all days by default.
     #[schema(format = Date)]
     valid_from: Option<String>,
-    /// Whose books count: `theirs`, `ours` or `asked`.
+    /// The side whose books prevail: `theirs`, `ours` or `asked`.
     #[schema(example = "theirs")]
     authority: Option<String>,
     /// Layout of their files.
     #[schema(example = "canonical")]
     layout: Option<String>,
-    /// When they cut their day, China time.
+    /// Time of their day cut, in China time.
     #[schema(pattern = "^([01][0-9]|2[0-3]):[0-5][0-9]$", example = "23:00")]
     their_cut: Option<String>,
-    /// When their file is due on the next day; null when they need not send any.
+    /// Time on the next day at which their file is due; null if they send none.
     #[serde(default, deserialize_with = "values::given", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, pattern = "^([01][0-9]|2[0-3]):[0-5][0-9]$", example = "10:00")]
     file_due: Option<Option<String>>,
-    /// Further files that a line of ours waits for, 0 to 7.
+    /// Number of later files in which an entry of ours may still appear, 0 to 7.
     wait_files: Option<u8>,
     /// Amounts that differ by no more than this are matched.
     tolerance_fen: Option<i64>,
-    /// With more than a hundred lines and more than this part differing, nothing is posted; 0 to 1000000.
+    /// Nothing is posted if a file has over 100 lines and more than this share differs; 0 to 1000000.
     differences_max_ppm: Option<u32>,
     /// False leaves differences unposted even when the authority is theirs.
     park: Option<bool>,
-    /// Ways that are taken without a person, by class of difference.
+    /// Automatic resolutions, by class of difference.
     auto: Option<BTreeMap<String, String>>,
-    /// Largest item that is decided without a person.
+    /// Largest item that is resolved automatically, in fen.
     auto_max_fen: Option<i64>,
-    /// From this amount on an adjustment or a settlement needs a second person.
+    /// Amount at or above which an adjustment or a settlement needs approval, in fen.
     approval_from_fen: Option<i64>,
-    /// Largest item that is written off without a person.
+    /// Largest item that is written off automatically, in fen.
     write_off_auto_fen: Option<i64>,
     /// Days after which an item in suspense raises an alarm, 0 to 65535.
     suspense_days: Option<u16>,
@@ -97,11 +97,11 @@ struct AgreementWire {
     pays_late_acceptance: Option<bool>,
     /// Their name as a payer in the custody statement; empty matches by amount alone.
     payer: Option<String>,
-    /// Their settlement.
+    /// Settlement terms.
     settle: Option<SettleWire>,
 }
 
-/// How a counterparty is settled.
+/// Settlement terms of a counterparty.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = SettlementTerms)]
@@ -109,18 +109,18 @@ struct SettleWire {
     /// `daily`, `weekly` or `monthly`.
     #[schema(example = "daily")]
     period: Option<String>,
-    /// The last day of a period: of the week from Monday on, or of the month; the very last when not given.
+    /// Last day of a period, as a day of the week (Monday is 1) or of the month. Defaults to the last.
     #[schema(maximum = 31)]
     day: Option<u8>,
-    /// Working days from then to the payment.
+    /// Working days from the end of a period to the payment.
     #[schema(maximum = 366)]
     delay_days: Option<u16>,
-    /// Part of an SP's net sales that is kept as a reserve.
+    /// Share of an SP's net sales that is withheld as a reserve.
     reserve_ppm: Option<Rate>,
-    /// Days after which a part of the reserve returns.
+    /// Days after which a withheld amount is released.
     #[schema(maximum = 65535)]
     reserve_days: Option<u16>,
-    /// A smaller net is carried.
+    /// Minimum payout in fen. A smaller amount is carried forward.
     payout_min_fen: Option<i64>,
     /// Days after which a debt raises an alarm.
     #[schema(maximum = 65535)]
@@ -209,7 +209,7 @@ struct Agreements {
 /// List the agreements.
 #[utoipa::path(
     get, path = "/v1/agreements", tag = "accounting", operation_id = "list_agreements",
-    responses((status = 200, description = "Those of the province whose node is asked", body = Agreements)),
+    responses((status = 200, description = "The agreements of this node's province", body = Agreements)),
 )]
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
@@ -220,7 +220,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 /// Get an agreement.
 #[utoipa::path(
     get, path = "/v1/agreements/{counterparty}", tag = "accounting", operation_id = "show_agreement", params(With),
-    responses((status = 200, description = "The newest approved version of its own", body = AgreementWire)),
+    responses((status = 200, description = "The counterparty's newest approved agreement", body = AgreementWire)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let with = With::of(&call)?.counterparty;

@@ -25,57 +25,59 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-/// What an SP pays, and with whom it shares.
+/// An SP's fees and revenue shares.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = FeePlan, example = json!({"rules": [{"ppm": 6000, "min_fen": 1}]}))]
 struct FeePlanWire {
-    /// As in the path.
+    /// Id of the SP; must match the path.
     #[schema(example = "S20260101120000000-44-00001")]
     sp_id: Option<String>,
-    /// First day that it counts for: tomorrow at the earliest, and when not given.
+    /// First day to which it applies. Tomorrow is the earliest and the default.
     #[schema(format = Date)]
     valid_from: Option<String>,
-    /// The fee of what is refunded is `returned`, as when not given, or `kept`.
+    /// Treatment of the fee on a refund: `returned` (default) or `kept`.
     #[schema(example = "returned")]
     refund_fee: Option<String>,
-    /// The most special that fits an order is taken: of its product, of its application, of all. Without one there is no fee.
+    /// Fee rules. The most specific match applies: product, then application, then general. Without a match there is no
+    /// fee.
     #[serde(default)]
     rules: Vec<RuleWire>,
-    /// Who has how much of what the fee leaves: up to eight SPs, in parts that sum to a million.
+    /// Shares of the amount after fees: up to eight SPs, whose parts sum to one million.
     #[serde(default)]
     shares: Vec<ShareWire>,
-    /// In the answer to a question: the plan that counts today, or null.
+    /// In responses only: the plan that applies today, or null.
     #[schema(value_type = Option<Object>)]
     in_force: Option<Map<String, Value>>,
-    /// In that answer: the plan that begins next, or null.
+    /// In responses only: the plan that begins next, or null.
     #[schema(value_type = Option<Object>)]
     next: Option<Map<String, Value>>,
 }
 
-/// The fee of a product, of an application, or of all.
+/// The fee for a product, for an application, or for all orders.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = FeeRule)]
 struct RuleWire {
-    /// The one product that it is for.
+    /// The product to which it applies.
     #[schema(example = "G20260101120000000-44-00001")]
     product_id: Option<String>,
-    /// The one application that it is for: `bill_payment`, `lottery`, `card_sale`, `shopping`, `pay_per_use` or `ticketing`.
+    /// The application to which it applies: `bill_payment`, `lottery`, `card_sale`, `shopping`, `pay_per_use` or
+    /// `ticketing`.
     #[schema(example = "lottery")]
     application: Option<String>,
-    /// The rate; not together with tiers.
+    /// The rate. Cannot be combined with `tiers`.
     ppm: Option<Rate>,
-    /// Rates by what the SP has delivered in the calendar month, ascending.
+    /// Rates by the SP's delivered sales in the calendar month, ascending.
     #[serde(default)]
     tiers: Vec<TierWire>,
-    /// Added for each order.
+    /// Fixed fee for each order, in fen.
     fixed_fen: Option<i64>,
-    /// Least fee of an order.
+    /// Minimum fee for an order, in fen.
     min_fen: Option<i64>,
-    /// Highest fee of an order.
+    /// Maximum fee for an order, in fen.
     max_fen: Option<i64>,
-    /// `returned` or `kept`; as the plan says when not given.
+    /// `returned` or `kept`. Defaults to the plan's setting.
     #[schema(example = "kept")]
     refund_fee: Option<String>,
 }
@@ -85,7 +87,7 @@ struct RuleWire {
 #[serde(deny_unknown_fields)]
 #[schema(as = FeeTier)]
 struct TierWire {
-    /// Its end; the last tier has none.
+    /// Upper limit of the tier, in fen; absent for the last tier.
     upto_fen: Option<i64>,
     /// Its rate.
     ppm: Rate,
@@ -99,7 +101,7 @@ struct ShareWire {
     /// The SP.
     #[schema(example = "S20260101120000000-44-00001")]
     sp_id: String,
-    /// Its part.
+    /// The SP's part.
     ppm: Rate,
 }
 
@@ -142,7 +144,7 @@ impl RuleWire {
 
 /// Get an SP's fee plan.
 ///
-/// The one approved last, without rules when there is none; beside it those of today and of the next change.
+/// Returns the last approved plan, which has no rules if there is none, with today's plan and the next one.
 #[utoipa::path(
     get, path = "/v1/sps/{id}/fee-plan", tag = "accounting", operation_id = "show_fee_plan",
     params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),

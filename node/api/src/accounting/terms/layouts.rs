@@ -21,20 +21,20 @@ pub(super) fn routes() -> Vec<Route> {
     vec![route!(show, AccountingRead).unmasked(), route!(set, AgreementMake).unmasked()]
 }
 
-/// How a counterparty's files are read.
+/// The format of a counterparty's files.
 #[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = Layout, example = json!({"text": "# The keys of config/layouts/canonical.toml"}))]
 struct LayoutWire {
-    /// As in the path.
+    /// Name of the layout; must match the path.
     name: Option<String>,
-    /// In the answer to a question: counts the changes; 0 for one that comes with the program.
+    /// In responses only: the number of changes; 0 for an unchanged built-in layout.
     version: Option<u32>,
-    /// TOML.
+    /// The definition, in TOML.
     text: String,
 }
 
-/// The text by which files are read from now on.
+/// Returns the current definition of a layout.
 pub(super) fn newest(state: &ProvinceState, name: LayoutName) -> Option<&str> {
     let built_in = || Layout::BUILT_IN.iter().find(|(known, _)| *known == name.to_string()).map(|(_, text)| *text);
     state.layout_versions(name).last().map(String::as_str).or_else(built_in)
@@ -65,7 +65,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 
 /// Propose a layout, or its next version.
 ///
-/// As JSON, or the TOML itself with `by` in the query. Runs keep the version that they began with.
+/// The body is JSON, or the TOML itself. Existing runs keep their version.
 #[utoipa::path(
     put, path = "/v1/layouts/{name}", tag = "accounting", operation_id = "set_layout",
     params(

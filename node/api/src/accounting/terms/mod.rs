@@ -46,7 +46,7 @@ impl Terms {
         }
     }
 
-    /// The newest state, which knows the SP that the path names.
+    /// Returns the newest state, or a 404 if the path names an unknown SP.
     async fn state(&self, api: &ApiState) -> Result<State, Problem> {
         let state = rows::newest(api).await?;
         if self.sp().is_some_and(|sp| state.sp(sp).is_none()) {
@@ -55,7 +55,7 @@ impl Terms {
         Ok(state)
     }
 
-    /// Answers with what `look` finds; its refusal says that there is nothing.
+    /// Responds with the result of `look`. A refusal becomes a 404.
     async fn show(
         self,
         api: &ApiState,

@@ -1,5 +1,5 @@
-//! The bank accounts that counterparties are paid into (accounting 5.6). A number stands in the clear in the request's
-//! body and in a payout file, and nowhere else.
+//! Bank accounts for payouts to counterparties (accounting 5.6). An account number is in plaintext only in the request
+//! body and in payout files.
 
 use axum::extract::State;
 use mpss_domain::accounting::Counterparty;
@@ -30,18 +30,18 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-/// Another account to be paid into.
+/// A request to change a payout account.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = SetPayoutAccount, example = json!({"name": "南粤彩票", "bank": "工商银行", "number": "440100012345"}))]
 struct AccountAsk<'a> {
-    /// Its holder; when not given, that of the account before, else the SP's or the agent's name.
+    /// Account holder. Defaults to the previous holder, or else the name of the SP or agent.
     #[schema(max_length = 64, example = "南粤彩票")]
     name: Option<String>,
-    /// Its bank.
+    /// Name of the bank.
     #[schema(max_length = 64, example = "中国工商银行广州分行")]
     bank: String,
-    /// Its number. Only the last four digits are ever shown.
+    /// Account number. Only its last four digits are ever shown.
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{8,32}$", example = "440100012345")]
     number: Secret<'a>,
@@ -51,12 +51,12 @@ struct AccountAsk<'a> {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = PayoutAccount)]
 struct AccountBody<'a> {
-    /// Whose it is.
+    /// The counterparty.
     #[schema(example = "sp:S20260101120000000-44-00001")]
     counterparty: String,
-    /// Its holder.
+    /// Account holder.
     name: &'a str,
-    /// Its bank.
+    /// Name of the bank.
     bank: &'a str,
     /// The last four digits of its number.
     #[schema(example = "2345")]
@@ -93,7 +93,7 @@ async fn set_of(api: &ApiState, call: &ApiRequest, with: Counterparty) -> Answer
     let bank = text::text("bank", &ask.bank, text::NAME_CHARS_MAX)?;
     let number = field::bank_account("number", ask.number.reveal())?;
     let safe = api.pin_safe()?;
-    // It stands for the number, which is not written: the same request is known again.
+    // The keyed digest stands in for the account number, so that a repeated request is recognized.
     let content = (&ask, safe.digest([with.to_string().as_str(), number]));
     let terms = Terms::PayoutAccount(with.clone());
     let make = |state: &ProvinceState| {
@@ -102,8 +102,10 @@ async fn set_of(api: &ApiState, call: &ApiRequest, with: Counterparty) -> Answer
             Counterparty::Agent(name) => Some(name.as_str()),
             _ => None,
         });
-        let holder =
-            name.as_deref().or(known).ok_or_else(|| Problem::field(EdgeCode::MissingField, "name", "its holder"))?;
+        let holder = name
+            .as_deref()
+            .or(known)
+            .ok_or_else(|| Problem::field(EdgeCode::MissingField, "name", "the account holder is required"))?;
         let holder = text::text("name", holder, text::NAME_CHARS_MAX)?;
         let account = SettlementAccount {
             bank,
@@ -120,7 +122,7 @@ async fn set_of(api: &ApiState, call: &ApiRequest, with: Counterparty) -> Answer
 #[utoipa::path(
     get, path = "/v1/sps/{id}/payout-account", tag = "accounting", operation_id = "show_sp_payout_account",
     params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
-    responses((status = 200, description = "The one approved last, else that of its application", body = AccountBody<'_>)),
+    responses((status = 200, description = "The last approved account, or else the one in the application", body = AccountBody<'_>)),
 )]
 async fn show_of_sp(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     show_of(&api, &call, Counterparty::Sp(call.id()?)).await
@@ -140,7 +142,7 @@ async fn set_of_sp(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 /// Get the account that a counterparty is paid into.
 #[utoipa::path(
     get, path = "/v1/agreements/{counterparty}/payout-account", tag = "accounting", operation_id = "show_payout_account",
-    params(With), responses((status = 200, description = "The one approved last", body = AccountBody<'_>)),
+    params(With), responses((status = 200, description = "The last approved account", body = AccountBody<'_>)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     show_of(&api, &call, With::of(&call)?.counterparty).await

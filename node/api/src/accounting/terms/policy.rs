@@ -19,53 +19,55 @@ pub(super) fn routes() -> Vec<Route> {
     vec![route!(show, AccountingRead).unmasked(), route!(set, AgreementMake).unmasked()]
 }
 
-/// Most characters of an account's number in ISO 20022.
+/// Maximum length of an account number in ISO 20022.
 const NUMBER_CHARS_MAX: usize = 34;
-/// Longest time of a CDR file, in ms; the cut ends it sooner anyway.
+/// Maximum age of a CDR file, in ms. The day cut closes it sooner anyway.
 const YEAR_MS: u64 = 366 * 86_400_000;
 
-/// When CDR files end, which days banks work, and the bounds of clearing. What a change leaves out keeps its value.
+/// CDR file limits, bank working days and clearing limits. Omitted fields keep their values.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = AccountingPolicy, example = json!({"records_max": 500, "holidays": ["2027-01-01"]}))]
 struct PolicyWire {
-    /// Rises with each change: one that gives none, or that in force, gets the next. An older one is refused.
+    /// Version, which increases with each change. If it is omitted or the current one, the next is used; an older one
+    /// is refused.
     version: Option<u64>,
-    /// Most records in a CDR file, 1 to 20000.
+    /// Maximum number of records in a CDR file, 1 to 20000.
     records_max: Option<u32>,
-    /// Most bytes in a CDR file, counting 512 for each record.
+    /// Maximum size of a CDR file in bytes, counting 512 for each record.
     bytes_max: Option<u64>,
-    /// Time from its first record after which a CDR file ends, 1000 to 31622400000.
+    /// Time from its first record after which a CDR file is closed, in ms; 1000 to 31622400000.
     open_ms_max: Option<u64>,
-    /// Time without a record after which an empty file is made, 1000 to 31622400000; null makes one only for a day without any.
+    /// Time without a record after which an empty file is created, in ms; 1000 to 31622400000. With null, only a day
+    /// without records gets one.
     #[serde(default, deserialize_with = "values::given", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     empty_every_open_ms: Option<Option<u64>>,
     /// Dates from Monday to Friday on which banks do not work.
     holidays: Option<Vec<String>>,
-    /// Saturdays and Sundays on which they do (调休).
+    /// Saturdays and Sundays on which banks work (调休).
     working_days: Option<Vec<String>>,
     /// Unsettled net debt to other provinces above which an alarm is raised; null for none.
     #[serde(default, deserialize_with = "values::given", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<i64>)]
     net_debit_cap_fen: Option<Option<i64>>,
-    /// Time of the next day after which the national platform nets without those that have not reported.
+    /// Time on the next day after which the national platform nets without the provinces that have not reported.
     #[schema(pattern = "^([01][0-9]|2[0-3]):[0-5][0-9]$", example = "06:00")]
     positions_due: Option<String>,
     /// The account that payouts are made from.
     custody_account: Option<CustodyWire>,
 }
 
-/// The custody account, as instructions to its bank name it.
+/// The custody account, as named in payout files.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = CustodyAccount)]
 struct CustodyWire {
-    /// Its holder.
+    /// Account holder.
     name: String,
-    /// Its bank.
+    /// Name of the bank.
     bank: String,
-    /// Its number.
+    /// Account number.
     number: String,
 }
 
@@ -113,7 +115,7 @@ impl CustodyWire {
 /// Get the accounting policy.
 #[utoipa::path(
     get, path = "/v1/accounting-policy", tag = "accounting", operation_id = "show_accounting_policy",
-    responses((status = 200, description = "That in force at the province whose node is asked", body = PolicyWire)),
+    responses((status = 200, description = "The active policy of this node's province", body = PolicyWire)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     Terms::Policy.show(&api, &call, |state| Ok(state.accounting_policy().to_json())).await

@@ -1,4 +1,4 @@
-//! Values that several kinds of terms have.
+//! Field types and validation shared by several kinds of terms.
 
 use mpss_domain::Refusal;
 use mpss_http::{EdgeCode, Problem};
@@ -14,13 +14,13 @@ pub(super) enum Rate {
     /// In parts per million.
     #[schema(example = 6000)]
     Ppm(i64),
-    /// In per cent as people type it, with at most four places: `0.60 %`.
+    /// In per cent, with at most four decimal places: `0.60 %`.
     #[schema(example = "0.60 %")]
     PerCent(String),
 }
 
 impl Rate {
-    /// In parts per million. What no rate can be becomes the largest number, which the rules refuse with their own word.
+    /// Returns the rate in parts per million. An out-of-range value becomes `u32::MAX`, which the domain refuses.
     pub(super) fn ppm(&self, name: &'static str) -> Result<u32, Problem> {
         let ppm = match self {
             Self::Ppm(ppm) => Some(*ppm),
@@ -37,7 +37,7 @@ impl Rate {
     }
 }
 
-/// The minute of the day that `23:00` names.
+/// Parses a time such as `23:00` into the minute of the day.
 pub(super) fn minute(name: &'static str, text: &str) -> Result<u16, Problem> {
     let part = |part: &str, end: u16| {
         part.parse::<u16>().ok().filter(|number| part.len() == 2 && !part.starts_with('+') && *number < end)
@@ -46,7 +46,7 @@ pub(super) fn minute(name: &'static str, text: &str) -> Result<u16, Problem> {
     minute.ok_or_else(|| Problem::field(EdgeCode::InvalidTime, name, "a time of day from 00:00 to 23:59"))
 }
 
-/// Reads a field in which `null` says "none", while leaving it out says nothing.
+/// Deserializes a field so that `null` differs from an omitted field.
 pub(super) fn given<'de, D: Deserializer<'de>, T: Deserialize<'de>>(field: D) -> Result<Option<T>, D::Error> {
     T::deserialize(field).map(Some)
 }
@@ -54,12 +54,12 @@ pub(super) fn given<'de, D: Deserializer<'de>, T: Deserialize<'de>>(field: D) ->
 /// A field that repeats the path must agree with it.
 pub(super) fn as_in_path(name: &'static str, given: Option<&str>, in_path: &impl ToString) -> Result<(), Problem> {
     if given.is_some_and(|given| given != in_path.to_string()) {
-        return Err(Problem::field(EdgeCode::ConflictingFields, name, "the path names another"));
+        return Err(Problem::field(EdgeCode::ConflictingFields, name, "must match the path"));
     }
     Ok(())
 }
 
-/// Refuses terms that have such a field.
+/// Refuses the terms if there is an invalid field.
 pub(super) fn sound(unsound_field: Option<&'static str>) -> Result<(), Problem> {
     unsound_field.map_or(Ok(()), |name| Err(Problem::refused(Refusal::TermsUnsound).blaming(name)))
 }
@@ -69,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rate_in_per_cent_is_exact_or_refused() {
+    fn rate_in_per_cent_is_exact_or_rejected() {
         let ppm = |text: &str| Rate::PerCent(text.to_owned()).ppm("ppm").ok();
         assert_eq!(["0.60 %", "0.0001%", "100％", "-1%"].map(ppm), [6_000, 1, 1_000_000, u32::MAX].map(Some));
         assert_eq!(["0.60", "0.00001 %", "%", "1e3 %", "79228162514264337593543950335%"].map(ppm), [None; 5]);
