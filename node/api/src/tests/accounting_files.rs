@@ -1,4 +1,4 @@
-//! CDR files, receipts, counterparties' files and alarms: the doors together with the workers behind them.
+//! CDR files, receipts, counterparties' files and alarms, through the endpoints and their background workers.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ use super::*;
 
 const DAY_MS: u64 = 86_400_000;
 
-/// A province whose agent has taken 1, 2 and 3 yuan, early in a day.
+/// Starts a province early in a day, with cash top-ups of 1, 2 and 3 yuan.
 async fn with_three_top_ups(change: impl FnOnce(&mut mpss_config::Settings)) -> (Shop, Tree) {
     let trial = Trial::start_with(change).await;
     let now = LogTime(trial.context.seams.clock.wall_ms());
@@ -30,7 +30,7 @@ impl Shop {
         self.ask(Asking { method: "POST", ..Asking::get(path) }.body(text)).await
     }
 
-    /// The file that is closed now.
+    /// Closes the open CDR file and returns it.
     async fn close_file(&self, key: &str) -> Value {
         self.post("/v1/cdr-files/close", key, json!({})).await.is(200).json()
     }
@@ -43,13 +43,13 @@ impl Shop {
         mpss_core::accounting::alarms::holding(&self.trial.context).iter().any(|alarm| alarm.code == code)
     }
 
-    /// The run of a file that was taken, once it is matched.
+    /// Waits until an imported file is matched, and returns its run.
     async fn matched(&self, taken: &Value) -> Value {
         let path = format!("/v1/reconciliations/{}", taken["run_id"].as_str().unwrap());
         self.ask(Asking::get(path).header("prefer", "wait=20")).await.is(200).json()
     }
 
-    /// Today, and our lines with the agent.
+    /// Returns today's date and our clearing entries with the agent.
     async fn agents_lines(&self) -> (String, String) {
         let day = self.trial.context.replica.read(State::open_day).to_string();
         let lines = self.get(&format!("/v1/reconciliations/agent:agent/lines?day={day}")).await.is(200);
@@ -73,7 +73,7 @@ fn receipt_of(file: &Value, rejected: &[u64]) -> String {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_collected_file_stays_away_and_a_deleted_folder_comes_again() {
+async fn collected_cdr_file_is_not_rewritten_and_deleted_directory_is_restored() {
     let (shop, _actors) = with_three_top_ups(|settings| settings.accounting.cdr_done_suffix = ".ok".into()).await;
     let (file, folder) = (shop.close_file("one").await, shop.folder_of("cdr"));
     let name = file["name"].as_str().unwrap();
@@ -98,7 +98,7 @@ async fn a_collected_file_stays_away_and_a_deleted_folder_comes_again() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn other_bytes_under_a_files_name_are_not_overwritten() {
+async fn foreign_content_under_cdr_file_name_is_not_overwritten() {
     let (shop, _actors) = with_three_top_ups(|_| {}).await;
     let (day, number) = shop.trial.context.replica.read(|state| (state.open_day(), state.last_cdr_file() + 1));
     let path = shop.folder_of("cdr").join(format!("CDR-44-{}-{number:010}.txt", day.to_string().replace('-', "")));
@@ -115,7 +115,7 @@ async fn other_bytes_under_a_files_name_are_not_overwritten() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn files_are_pushed_in_order_and_signed_until_billing_takes_them() {
+async fn cdr_files_are_pushed_signed_and_in_order_until_accepted() {
     let seen = Arc::new(Mutex::new(Vec::new()));
     let billing = Router::new().fallback({
         let seen = seen.clone();
@@ -144,9 +144,9 @@ async fn files_are_pushed_in_order_and_signed_until_billing_takes_them() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_receipt_is_taken_whole_and_is_missed_after_a_day() {
+async fn receipt_is_imported_atomically_and_overdue_after_a_day() {
     let (shop, actors) = with_three_top_ups(|_| {}).await;
-    // No leader's worker records the digest.
+    // No worker on the leader records the digest.
     actors.stop().await;
     let file = shop.close_file("one").await;
     let (path, receipt) = (format!("/v1/cdr-files/{}/receipt", file["number"]), receipt_of(&file, &[1, 3]));
@@ -173,7 +173,7 @@ async fn a_receipt_is_taken_whole_and_is_missed_after_a_day() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn our_own_lines_match_and_a_corrected_file_is_the_next_version() {
+async fn own_entries_match_and_corrected_file_is_next_version() {
     let (shop, _actors) = with_three_top_ups(|_| {}).await;
     shop.trial.later(DAY_MS).await;
     shop.account(4, 4).await;
@@ -201,7 +201,7 @@ async fn our_own_lines_match_and_a_corrected_file_is_the_next_version() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_file_that_is_refused_or_checked_leaves_nothing() {
+async fn refused_or_checked_file_is_not_stored() {
     let (shop, _actors) = with_three_top_ups(|settings| settings.accounting.file_bytes_max = 200_000).await;
     let (day, ours) = shop.agents_lines().await;
     let path = format!("/v1/reconciliations/agent:agent/files?day={day}");
@@ -224,7 +224,7 @@ async fn a_file_that_is_refused_or_checked_leaves_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_inbox_takes_files_in_their_order_and_says_why_it_refuses_one() {
+async fn inbox_imports_files_in_order_and_reports_refusals() {
     let (shop, actors) = with_three_top_ups(|_| {}).await;
     actors.stop().await;
     let ((day, ours), file, inbox) = (shop.agents_lines().await, shop.close_file("one").await, shop.folder_of("inbox"));

@@ -1,4 +1,4 @@
-//! Awards over HTTP: pools, awards alone and as files, the second person, prizes that wait.
+//! Awards over HTTP: prize pools, single awards, award files, approval and pending prizes.
 
 use mpss_domain::command;
 use mpss_domain::{Outcome, ProductId, Scope, Verb};
@@ -6,7 +6,7 @@ use mpss_test_province::visitor;
 
 use super::*;
 
-/// A shop whose newest rules are in force, its SP's id, and a product that is bet on.
+/// Returns a province, its SP's id and a lottery product.
 async fn hall() -> (Shop, String, String) {
     let shop = Shop::open().await;
     let product = shop.product(Scope::Local).await;
@@ -16,7 +16,7 @@ async fn hall() -> (Shop, String, String) {
 }
 
 impl Shop {
-    /// A bet that was delivered.
+    /// Places a bet and has it delivered.
     async fn bet(&self, last: u64, product: &str, key: &str) -> String {
         let order = self.post("/v1/orders", key, purchase(last, product)).await.is(201).json();
         let order = order["order_id"].as_str().unwrap().to_owned();
@@ -39,7 +39,7 @@ fn award(sp: &str, order: &str, reference: &str, prize: &str) -> Value {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_bet_is_awarded_and_then_stands() {
+async fn awarded_bet_cannot_be_reversed() {
     let (shop, sp, product) = hall().await;
     let account = shop.account(1, 10).await;
     let order = shop.bet(1, &product, "bet").await;
@@ -53,7 +53,7 @@ async fn a_bet_is_awarded_and_then_stands() {
     let again = shop.ask(made()).await.is(201);
     assert_eq!(again.header("idempotent-replayed"), Some("true"));
     assert_eq!(again.bytes, first.bytes);
-    // The same number under another request id is the same award.
+    // The same award reference under another idempotency key is the same award.
     let same = shop.post("/v1/awards", "award-2", award(&sp, &order, "L-1", "5.00")).await.is(201).json();
     assert_eq!(same["award_id"], body["award_id"]);
     shop.post("/v1/awards", "other", award(&sp, &order, "L-2", "5.00")).await.problem(422, "already_awarded");
@@ -77,7 +77,7 @@ async fn a_bet_is_awarded_and_then_stands() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_large_prize_is_taxed_and_two_people_give_it() {
+async fn large_prize_is_taxed_and_needs_approval() {
     let (shop, sp, product) = hall().await;
     shop.account(1, 10).await;
     let order = shop.bet(1, &product, "bet").await;
@@ -110,7 +110,7 @@ async fn a_large_prize_is_taxed_and_two_people_give_it() {
     decide("same", "dev-finance").await.problem(422, "decided_by_maker");
     decide("boss", "dev-finance-2").await.is(200);
     decide("late", "dev-finance-2").await.problem(422, "act_decided");
-    // What was said first is said again, although it has been paid since.
+    // The first response is replayed, although the prize has been paid since.
     let again = shop.post("/v1/awards", "award", award(&sp, &order, "L-1", "30.01")).await.is(201).json();
     assert_eq!(again, asked);
     let shown = shop.get(&format!("/v1/awards/{}", asked["award_id"].as_str().unwrap())).await.is(200).json();
@@ -118,7 +118,7 @@ async fn a_large_prize_is_taxed_and_two_people_give_it() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_file_is_taken_line_by_line_and_may_come_again() {
+async fn award_file_is_imported_by_line_and_is_idempotent() {
     let (shop, sp, product) = hall().await;
     shop.account(1, 10).await;
     let (first, second) = (shop.bet(1, &product, "one").await, shop.bet(1, &product, "two").await);
@@ -146,7 +146,7 @@ async fn a_file_is_taken_line_by_line_and_may_come_again() {
     assert_eq!((&lines[3]["come_again"], &lines[1]["come_again"]), (&json!(true), &Value::Null));
     let pool = || async { shop.get(&format!("/v1/sps/{sp}/prize-pool")).await.json()["balance"].clone() };
     assert_eq!(pool().await, "13.00");
-    // Sent again it changes nothing.
+    // Sending it again changes nothing.
     let again = send("file-again").await.is(200).json();
     assert_eq!((&again["lines"][0], &again["lines"][4]), (lines[0], lines[4]));
     assert_eq!(pool().await, "13.00");
@@ -162,7 +162,7 @@ async fn a_file_is_taken_line_by_line_and_may_come_again() {
     let header = "reference,order_id,msisdn,prize,account_kind";
     let taxed = raw(&path, &format!("{header},tax\nL-9,O,1,1.00,virtual,0\n")).await;
     assert_eq!(taxed.problem(400, "unknown_field").as_deref(), Some("tax"));
-    // What a spreadsheet adds below is refused by itself, or is nothing.
+    // Trailing lines from a spreadsheet are refused individually or ignored.
     let lines = raw(&path, &format!("{header},,\r\nL-9,O,1,1.00,virtual,,\r\n,,,,,,\r\n合计\r\n")).await.is(200).json();
     let told: Vec<_> =
         lines["lines"].as_array().unwrap().iter().map(|line| (&line["line"], &line["refused"])).collect();
@@ -174,7 +174,7 @@ async fn a_file_is_taken_line_by_line_and_may_come_again() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_prize_waits_for_whoever_has_no_account() {
+async fn prize_waits_if_winner_has_no_account() {
     let (shop, _, _) = hall().await;
     let winner = local(7);
     let credit = Verb::CreditAward(command::CreditAward {
@@ -190,7 +190,7 @@ async fn a_prize_waits_for_whoever_has_no_account() {
     let shown = shop.get(&path).await.is(200).json();
     assert_eq!(shown["prizes"].as_array().unwrap().len(), 1, "{shown}");
     assert_eq!((&shown["prizes"][0]["status"], &shown["prizes"][0]["amount"]), (&json!("waiting"), &json!("5.00")));
-    // Asked about elsewhere, the question is passed home.
+    // A query at another province is forwarded to the home province.
     shop.elsewhere.replies(Reply::Answers(200, vec![("content-type", "application/json")], "{}".into()));
     shop.get(&format!("/v1/subscribers/{}/prizes", visitor(1))).await.is(200);
     assert_eq!(shop.elsewhere.calls().len(), 1);

@@ -28,7 +28,7 @@ pub(super) fn acquirer() -> Acquirer {
     }
 }
 
-/// Binds a card to a number; gives the bank account on it.
+/// Binds a card to a number and returns the bank account.
 pub(super) async fn bound(shop: &Shop, last: u64, pre_freeze: bool) -> String {
     let card = Card { bank: "01020000".into(), token: TOKEN.into(), last_four: "4567".into(), pre_freeze };
     let bind = Verb::BindCard(command::BindCard { msisdn: local(last), card, code: CODE });
@@ -39,7 +39,7 @@ pub(super) async fn bound(shop: &Shop, last: u64, pre_freeze: bool) -> String {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_on_the_card_is_asked_at_the_bank() {
+async fn card_balance_is_queried_at_the_bank() {
     let mut trial = Trial::start().await;
     let bank = Arc::new(BankSimulator::new(1));
     trial.context.rails.bank = Some(Arc::new(BankRail::new(bank.clone(), acquirer())));
@@ -59,7 +59,7 @@ async fn what_is_on_the_card_is_asked_at_the_bank() {
             "as_of": null,
         })
     );
-    // It is read anew each time, and moves nothing.
+    // Each request queries the bank again and moves no money.
     bank.host.lock().set_card(TOKEN, CardState { balance: mpss_domain::Money::fen(1), ..state });
     assert_eq!(shop.get(&path).await.is(200).json()["available"], "0.01");
 

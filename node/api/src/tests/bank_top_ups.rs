@@ -1,4 +1,4 @@
-//! Top-up from the subscriber's own bank account through the public API, the driver of calls and a simulated bank.
+//! Top-up from the subscriber's bank account, through the public API, the call driver and a simulated bank.
 
 use mpss_core::supervision::Tree;
 use mpss_domain::rails::call::{CallStep, Phase};
@@ -14,7 +14,7 @@ use super::*;
 /// Opening balance of the card, in fen.
 const ON_CARD: i64 = 100_000;
 
-/// A shop that has a bank, and somebody who drives its calls.
+/// A province with a simulated bank and a call driver.
 struct Banking {
     shop: Shop,
     bank: BankSimulator,
@@ -42,7 +42,7 @@ impl Banking {
         (account, bound(&self.shop, last, pre_freeze).await)
     }
 
-    /// What becomes of the bank's next requests; an answer that is late comes once it is undone.
+    /// Sets the faults of the bank's next requests. A late response arrives after the reversal.
     fn next(&self, next: &[Trouble]) {
         self.bank.temper.behave(Manner { next: next.to_vec(), late_ms: 3_600_000, ..Manner::default() });
     }
@@ -63,13 +63,13 @@ impl Banking {
         self.shop.get(&format!("/v1/accounts/{account}")).await.is(200).json()
     }
 
-    /// What is on the card: free, set aside. In fen.
+    /// Returns the card's available and held amounts, in fen.
     fn card(&self) -> (i64, i64) {
         let card = self.bank.host.lock().card(TOKEN);
         (card.balance.as_fen(), card.held.as_fen())
     }
 
-    /// When the undoing of a top-up's question is acknowledged by the bank.
+    /// Waits until the bank has acknowledged the reversal of a top-up's request.
     async fn undone(&self, step: CallStep) {
         self.shop
             .trial
@@ -83,7 +83,7 @@ impl Banking {
             .await;
     }
 
-    /// The newest line of an account's statement.
+    /// Returns the newest entry of an account's statement.
     async fn newest_line(&self, account: &str) -> Value {
         let told = self.shop.get(&format!("/v1/accounts/{account}/statement")).await.is(200).json();
         told["entries"][0].clone()
@@ -96,7 +96,7 @@ fn steps(done: &Value) -> Vec<(&str, &str)> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_bank_takes_the_money_and_it_lands_once() {
+async fn bank_top_up_is_debited_and_credited_once() {
     for (pre_freeze, rail, expected) in [
         (false, "bank_real_time", vec![("take", "approved")]),
         (true, "bank_pre_freeze", vec![("hold", "approved"), ("capture", "approved")]),
@@ -117,13 +117,13 @@ async fn the_bank_takes_the_money_and_it_lands_once() {
         assert!(done["calls"].as_array().unwrap().iter().all(|call| call["rail"] == rail), "{done}");
         assert_eq!(here.card(), (ON_CARD - 5_000, 0));
 
-        // The same request is the same answer, byte by byte, although it is credited by now.
+        // A repeated request gets the identical response, although the top-up is credited by now.
         let again = here.ask(&alice, "t-1", by_bank("50.00")).await.is(202);
         assert_eq!((&again.bytes, again.header("idempotent-replayed")), (&taken.bytes, Some("true")));
         here.ask(&alice, "t-1", by_bank("50.01")).await.problem(422, "duplicate_request");
         assert_eq!(here.account(&alice).await["balance"], "50.00");
         assert_eq!(here.account(&card).await["used_today"], "50.00");
-        // Both statements tell of it.
+        // Both statements list it.
         let (into, from) = (here.newest_line(&alice).await, here.newest_line(&card).await);
         assert_eq!(
             (&into["kind"], &into["amount"], &into["balance"]),
@@ -137,11 +137,11 @@ async fn the_bank_takes_the_money_and_it_lands_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_the_bank_declines_is_refused_by_its_word_and_given_back() {
+async fn declined_bank_top_up_is_refused_with_the_banks_reason_and_released() {
     let here = Banking::open().await;
     let (alice, card) = here.subscriber(1, false).await;
     here.ask(&alice, "t-1", by_bank("5000.01")).await.problem(422, "per_payment_limit_exceeded");
-    // More than is on the card.
+    // More than the card's balance.
     let taken = here.ask(&alice, "t-2", by_bank("1000.01")).await.is(202);
     let done = here.came_to(&taken).await;
     assert_eq!(
@@ -159,7 +159,7 @@ async fn what_the_bank_declines_is_refused_by_its_word_and_given_back() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_the_bank_does_not_answer_is_undone_and_a_late_answer_revives_nothing() {
+async fn timed_out_bank_top_up_is_reversed_despite_late_approval() {
     for (pre_freeze, step) in [(false, CallStep::Take), (true, CallStep::Hold)] {
         for trouble in [Trouble::Lost, Trouble::AnswerLost, Trouble::Late] {
             let here = Banking::open().await;
@@ -190,10 +190,10 @@ async fn what_the_bank_does_not_answer_is_undone_and_a_late_answer_revives_nothi
 }
 
 #[tokio::test(start_paused = true)]
-async fn while_it_is_open_its_clock_is_shown_and_neither_account_is_closed() {
+async fn open_bank_top_up_shows_its_schedule_and_blocks_closing_either_account() {
     let here = Banking::open().await;
     let (alice, card) = here.subscriber(1, true).await;
-    // The hold is answered; whether it was completed nobody knows for now.
+    // The hold is approved; the outcome of its completion is unknown for now.
     here.next(&[Trouble::None, Trouble::AnswerLost]);
     let taken = here.ask(&alice, "t-1", by_bank("50.00")).await.is(202);
     let path = taken.header("location").unwrap().to_owned();
@@ -213,14 +213,14 @@ async fn while_it_is_open_its_clock_is_shown_and_neither_account_is_closed() {
     }
     let freeze = format!("/v1/accounts/{alice}/freeze");
     here.shop.post(&freeze, "f", json!({"payment_password": RIGHT})).await.is(200);
-    // It is completed again with the same key, which the bank knows; the money lands on the frozen account.
+    // The completion is repeated with the same key, which the bank recognizes. The frozen account is credited.
     let done = here.shop.ask(Asking::get(path).header("prefer", "wait=60")).await.is(200).json();
     assert_eq!((&done["status"], &done["calls"][1]["sent"]), (&json!("credited"), &json!(2)), "{done}");
     assert_eq!((&here.account(&alice).await["balance"], here.card()), (&json!("50.00"), (ON_CARD - 5_000, 0)));
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_password_is_counted_and_locks() {
+async fn wrong_passwords_are_counted_and_lock() {
     let here = Banking::open().await;
     let (alice, _) = here.subscriber(1, false).await;
     let wrong = || json!({"method": "bank_card", "amount": "1.00", "payment_password": "730951"});
@@ -236,7 +236,7 @@ async fn the_password_is_counted_and_locks() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_no_top_up_by_bank_card_is_refused_by_its_field() {
+async fn invalid_bank_top_up_names_the_field() {
     let here = Banking::open().await;
     let alice = here.shop.account(1, 0).await;
     let before = here.shop.trial.commands();
@@ -263,7 +263,7 @@ async fn what_is_no_top_up_by_bank_card_is_refused_by_its_field() {
     let told = here.ask(&alice, "key", cash).await;
     assert_eq!(told.problem(400, "conflicting_fields").as_deref(), Some("payment_password"));
     assert_eq!(here.shop.trial.commands(), before, "something moved");
-    // A subscriber without a card, an account that is no virtual one, and one that does not exist.
+    // A subscriber without a card, an account that is not virtual, and one that does not exist.
     here.ask(&alice, "key-1", by_bank("1.00")).await.problem(422, "no_bank_account");
     let card = bound(&here.shop, 1, false).await;
     here.ask(&card, "key-2", by_bank("1.00")).await.problem(422, "account_kind_unsupported");
@@ -277,7 +277,7 @@ async fn what_is_no_top_up_by_bank_card_is_refused_by_its_field() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_journal_keeps_what_a_top_up_is_settled_by() {
+async fn journal_records_settlement_data_of_bank_top_up() {
     let here = Banking::open().await;
     let (account, _) = here.subscriber(1, false).await;
     let taken = here.ask(&account, "card", by_bank("50.00")).await.is(202);

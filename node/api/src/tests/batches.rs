@@ -1,4 +1,4 @@
-//! Batches of orders, and the short answer that they share with a single one.
+//! Batches of orders, and the minimal response that they share with single orders.
 
 use super::*;
 
@@ -8,7 +8,7 @@ pub(super) fn batch(lines: impl IntoIterator<Item = (impl Into<String>, Value)>)
     json!({"requests": lines.into_iter().map(|(id, body)| json!({"request_id": id.into(), "body": body})).collect::<Vec<_>>()})
 }
 
-/// For each line, the status of what it has made or the code of its problem.
+/// Returns each line's order status or error code.
 pub(super) fn words(told: &Told) -> Vec<String> {
     let word = |line: &Value| line["taken"]["status"].as_str().or(line["problem"]["code"].as_str()).unwrap().to_owned();
     told.json()["results"].as_array().unwrap().iter().map(word).collect()
@@ -20,7 +20,7 @@ fn with(mut body: Value, field: &str, value: impl Into<Value>) -> Value {
 }
 
 #[tokio::test(start_paused = true)]
-async fn each_line_has_its_own_result_and_one_subscribers_are_decided_in_order() {
+async fn each_line_has_own_result_and_one_subscribers_lines_apply_in_order() {
     let shop = Shop::open().await;
     let product = shop.product(Scope::Local).await;
     let (poor, _) = (shop.account(1, 3).await, shop.account(2, 10).await);
@@ -59,7 +59,7 @@ async fn each_line_has_its_own_result_and_one_subscribers_are_decided_in_order()
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_line_is_the_same_request_alone_and_in_any_batch() {
+async fn line_is_the_same_request_alone_and_in_any_batch() {
     let shop = Shop::open().await;
     let product = shop.product(Scope::Local).await;
     shop.account(1, 10).await;
@@ -84,7 +84,7 @@ async fn a_line_is_the_same_request_alone_and_in_any_batch() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_thousand_are_taken_and_more_or_none_are_refused_whole() {
+async fn batch_of_1000_is_accepted_and_larger_or_empty_one_is_rejected() {
     let shop = Shop::open().await;
     let product = shop.product(Scope::Local).await;
     futures::future::join_all((0..100).map(|last| shop.account(last, 10))).await;
@@ -102,7 +102,7 @@ async fn a_thousand_are_taken_and_more_or_none_are_refused_whole() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_line_for_another_provinces_product_is_passed_on_alone() {
+async fn line_for_another_provinces_product_is_forwarded_alone() {
     let shop = Shop::open().await;
     let national = purchase(1, "G20260101120000000-00-00001");
     let taken = json!({"order_id": "O20260101120000000-00-00007", "status": "paying", "log_index": 9});
@@ -119,7 +119,7 @@ async fn a_line_for_another_provinces_product_is_passed_on_alone() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn when_time_is_over_a_line_under_way_is_unknown_and_one_not_begun_is_not_done() {
+async fn batch_timeout_leaves_in_flight_line_unknown_and_unstarted_line_not_done() {
     let shop = Shop::open_with(|options| options.request_deadline = Duration::from_millis(50)).await;
     shop.elsewhere.replies(Reply::Never);
     let national = purchase(1, "G20260101120000000-00-00001");
@@ -128,7 +128,7 @@ async fn when_time_is_over_a_line_under_way_is_unknown_and_one_not_begun_is_not_
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_batch_is_no_way_around_the_rate_of_an_address() {
+async fn batch_counts_against_address_rate_limit() {
     let trial = Trial::start_with(|settings| settings.door.address_requests_per_second = 1).await;
     let (context, product) = (trial.context.clone(), trial.product(Scope::Local).await.to_string());
     let (home, options) = (Home::new(context.clone()), HttpOptions::new(&context.settings.door, Arc::new(String::new)));

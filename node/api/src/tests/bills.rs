@@ -1,4 +1,4 @@
-//! Bills through the public API: asked at their SP, paid to the fen, once.
+//! Bills through the public API: queried at their SP, and paid exactly and once.
 
 use mpss_gateways::sp::{BillAnswer, BillStatus};
 use mpss_test_province::SpMode;
@@ -46,7 +46,7 @@ impl Shop {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_bill_is_shown_and_paid_to_the_fen() {
+async fn bill_is_shown_and_paid_exactly() {
     let shop = Shop::open().await;
     let account = shop.account(1, 100).await;
     shop.account(2, 100).await;
@@ -72,17 +72,16 @@ async fn a_bill_is_shown_and_paid_to_the_fen() {
     assert_eq!((&order["amount"], &order["bill_number"]), (&json!("86.50"), &json!(BILL)));
     let statement = shop.get(&format!("/v1/accounts/{account}/statement")).await.is(200).json();
     assert_eq!(statement["entries"].as_array().unwrap().last().unwrap()["balance"], "13.50");
-    // Its SP says still what is due; nobody is to pay it.
+    // The SP still reports the bill as due, but it must not be paid again.
     let being_paid = json!({
         "product_id": product, "bill_number": BILL, "status": "being_paid", "payer": "李*", "period": "2026-10",
     });
     assert_eq!(shop.standing(&product).await, being_paid);
     shop.post("/v1/orders", "p3", paying(2, &product, BILL, "86.50")).await.problem(422, "bill_being_paid");
-    // Left to the rules, another amount would be taken if the first order were reversed just then.
+    // The domain alone would accept another amount if the first order were reversed at that moment.
     shop.post("/v1/orders", "less", paying(2, &product, BILL, "0.01")).await.problem(422, "price_changed");
 
-    // Once it is paid nobody pays it again, whatever its SP says; and the first request has its first answer,
-    // whatever its SP says.
+    // Regardless of what the SP reports, a paid bill is not paid again, and the first request is replayed.
     let id = order["order_id"].as_str().unwrap();
     shop.post(&format!("/v1/orders/{id}/delivery"), "deliver", json!({"result": "accepted"})).await.is(200);
     let paid = shop.standing(&product).await;
@@ -98,7 +97,7 @@ async fn a_bill_is_shown_and_paid_to_the_fen() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_an_sp_says_wrong_or_not_at_all_moves_nothing() {
+async fn invalid_or_missing_sp_response_moves_no_money() {
     let shop = Shop::open().await;
     let account = shop.account(1, 100).await;
     let product = shop.grid().await;
@@ -139,7 +138,7 @@ async fn what_an_sp_says_wrong_or_not_at_all_moves_nothing() {
     shop.get(nothing).await.problem(404, "product_not_found");
     let other = shop.product(Scope::Local).await;
     shop.get(&format!("/v1/products/{other}/bill?number=1")).await.problem(422, "not_for_bills");
-    // It was refused before anything was remembered under the id.
+    // The refusal was not stored under the idempotency key.
     shop.bill_is(due("86.50"));
     shop.post("/v1/orders", "pay", paying(1, &product, BILL, "86.50")).await.is(201);
     let statement = shop.get(&format!("/v1/accounts/{account}/statement")).await.is(200).json();
@@ -154,7 +153,7 @@ fn without_password(last: u64, product: &str, number: &str, amount: &str) -> Val
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_next_bill_of_a_customer_goes_without_the_password() {
+async fn later_bill_of_same_customer_needs_no_password() {
     let shop = Shop::open().await;
     let account = shop.account(1, 1_000).await;
     shop.account(2, 1_000).await;
@@ -168,7 +167,7 @@ async fn the_next_bill_of_a_customer_goes_without_the_password() {
     bill("B-3", "200.01", Some("flat 7"));
     bill("B-4", "10.00", Some("flat 8"));
     bill("B-5", "10.00", None);
-    // Nobody, whoever has paid for it.
+    // No subscriber may pay this one without the password.
     bill("B-6", "10.00", Some(&"7".repeat(65)));
     bill("B-7", "10.00", Some(&"7".repeat(65)));
     bill("B-8", "10.00", Some(""));
@@ -182,7 +181,7 @@ async fn the_next_bill_of_a_customer_goes_without_the_password() {
     let made = || Asking::post("/v1/orders", "o3", &without_password(1, &product, "B-2", "200.00"));
     let first = shop.ask(made()).await.is(201);
     assert_eq!(shop.ask(made()).await.is(201).bytes, first.bytes, "the first answer again");
-    // It is another request with the password, and without the bill it needs one.
+    // With the password it is a different request, and without the bill it needs one.
     order("o3", paying(1, &product, "B-2", "200.00")).await.problem(422, "duplicate_request");
     let mut body = purchase(1, &product);
     body.as_object_mut().unwrap().remove("payment_password");
@@ -202,7 +201,7 @@ async fn the_next_bill_of_a_customer_goes_without_the_password() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_bills_may_come_to_is_data() {
+async fn bill_limits_are_configurable() {
     let shop = Shop::open().await;
     shop.account(1, 1_000).await;
     let product = shop.grid().await;

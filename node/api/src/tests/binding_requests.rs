@@ -1,5 +1,5 @@
-//! A subscriber asks from our side for a card to be bound: the simulated bank is told over a socket, and answers at the
-//! bank's door.
+//! Card binding that a subscriber requests: the simulated bank is notified over a socket and responds through the bank
+//! API.
 
 use mpss_core::supervision::Tree;
 use mpss_gateways::bank::notices::HttpBankNotices;
@@ -13,7 +13,7 @@ use super::*;
 const KEY: [u8; 32] = [9; 32];
 const CARD: &str = "6222021234567890128";
 
-/// A shop with a bank that answers wishes, and somebody who tells it.
+/// A province with a bank that handles binding requests, and the worker that notifies it.
 struct Desk {
     shop: Shop,
     bank: BindingRequestDesk,
@@ -50,7 +50,7 @@ impl Desk {
         self.shop.get(&format!("/v1/bindings/{id}")).await.is(200).json()
     }
 
-    /// Waits until a wish is so.
+    /// Waits until a binding request has this status.
     async fn until(&self, id: &str, status: &str) -> Value {
         let binding_request = id.parse().unwrap();
         let is = |state: &mpss_domain::State| {
@@ -76,7 +76,7 @@ fn binding_request(last: u64, card: &str) -> Value {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_card_is_asked_for_bound_by_the_bank_and_confirmed() {
+async fn card_is_requested_bound_by_the_bank_and_confirmed() {
     let desk = Desk::open().await;
     let asked = desk.ask(1, "ask", CARD).await.is(202);
     let body = asked.json();
@@ -103,14 +103,14 @@ async fn a_card_is_asked_for_bound_by_the_bank_and_confirmed() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_card_that_the_bank_does_not_bind_says_why_and_may_be_asked_for_again() {
+async fn refused_binding_gives_reason_and_can_be_requested_again() {
     let desk = Desk::open().await;
     desk.bank.play(BindingRequestScenario { deaf: true, ..BindingRequestScenario::default() });
     let asked = desk.ask(1, "ask", CARD).await.is(202).json();
     let id = asked["wish_id"].as_str().unwrap();
     desk.ask(1, "more", CARD).await.problem(422, "wish_waits");
     assert_eq!(desk.show(id).await["status"], "waiting", "the bank does not listen yet");
-    // It was told nothing, and is told until it listens.
+    // The bank has not received the notification, which is retried until it does.
     let refuses = BindingRequestScenario {
         answer: BindingRequestAnswer::Refuses,
         reason: "not_the_holder".into(),
@@ -133,7 +133,7 @@ async fn a_card_that_the_bank_does_not_bind_says_why_and_may_be_asked_for_again(
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_no_card_is_refused_and_never_repeated() {
+async fn invalid_card_number_is_rejected_and_not_echoed() {
     let desk = Desk::open().await;
     for (field, value, code) in [
         ("card_number", json!("6222021234567890129"), "invalid_value"),
@@ -151,12 +151,12 @@ async fn what_is_no_card_is_refused_and_never_repeated() {
         assert!(!text.contains("62220212345"), "{text}");
     }
     desk.shop.get("/v1/bindings/Q20260101120000000-44-00001").await.problem(404, "wish_not_found");
-    // Who is at home elsewhere is asked there.
+    // A request for another province's subscriber is forwarded.
     let mut body = binding_request(1, CARD);
     body["msisdn"] = json!(visitor(1).to_string());
     desk.shop.post("/v1/bindings", "there", body).await.is(404);
     assert_eq!(desk.shop.elsewhere.calls().len(), 1);
-    // Without a bank that is told there is nobody to ask; without a key nothing is sealed.
+    // Binding needs a bank to notify and a key to encrypt the card number.
     let nobody = desk.shop.beside(|context| context.rails.bank_notices = None);
     ask(&nobody, Asking::post("/v1/bindings", "n", &binding_request(1, CARD)).subscriber(local(1)))
         .await
@@ -168,7 +168,7 @@ async fn what_is_no_card_is_refused_and_never_repeated() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn only_the_bank_answers_a_binding_request() {
+async fn only_the_bank_can_respond_to_binding_request() {
     let desk = Desk::open().await;
     let path = "/v1/bank/wishes/Q20260101120000000-44-00001/refusal";
     let body = json!({"reason": "not_said"});

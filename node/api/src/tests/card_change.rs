@@ -1,18 +1,18 @@
-//! The bank changes the card of a binding, through its door.
+//! Replacement of a binding's card through the bank API.
 
 use super::*;
 
 const KEY: [u8; 32] = [9; 32];
 
 impl Shop {
-    /// A shop that knows a bank.
+    /// Starts a province with a bank key.
     async fn of_bank() -> Self {
         let mut trial = Trial::start().await;
         trial.context.rails.bank_door_key = Some(KEY.as_slice().into());
         Self::open_over(trial, |_| {})
     }
 
-    /// As the bank signs it.
+    /// Signs a request as the bank.
     fn signed(&self, asking: Asking) -> Asking {
         let at = self.trial.context.seams.clock.wall_ms();
         let signature = mpss_secrets::shared_key_signature::signed(&KEY, at, asking.method, &asking.path, &asking.body);
@@ -39,7 +39,7 @@ fn bind(last: u64, last_four: &str) -> Value {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_bank_replaces_a_card_that_waits_and_one_that_is_bound() {
+async fn bank_replaces_pending_and_bound_card() {
     let shop = Shop::of_bank().await;
     let bound = shop.bank("POST", "/v1/bank/bindings", "bind", bind(1, "1234")).await.is(201).json();
     let binding = bound["binding_id"].as_str().unwrap().to_owned();
@@ -76,7 +76,7 @@ async fn the_bank_replaces_a_card_that_waits_and_one_that_is_bound() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_the_bank_has_frozen_the_bank_unfreezes() {
+async fn bank_unfreezes_binding_that_it_froze() {
     let shop = Shop::of_bank().await;
     let bound = shop.bank("POST", "/v1/bank/bindings", "bind", bind(1, "1234")).await.is(201).json();
     let binding = format!("/v1/bank/bindings/{}", bound["binding_id"].as_str().unwrap());
@@ -97,7 +97,7 @@ async fn what_the_bank_has_frozen_the_bank_unfreezes() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn only_the_bank_changes_a_card_and_says_it_whole() {
+async fn card_change_needs_bank_signature_and_all_fields() {
     let shop = Shop::of_bank().await;
     let nobody = "/v1/bank/bindings/B20260101120000000-44-00001/card";
     let good = bound_card("5678", "real_time");

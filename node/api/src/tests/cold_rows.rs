@@ -1,4 +1,4 @@
-//! An order that has left memory is shown, repeated and refunded as one of a minute ago.
+//! An evicted order can be read, replayed and refunded like a recent one.
 
 use mpss_domain::sps::keys::SpKeyAlgorithm;
 
@@ -6,7 +6,7 @@ use super::*;
 
 const DAY_MS: u64 = 86_400_000;
 
-/// Without the log entry at which it was seen.
+/// Returns the body without its log index.
 fn timeless(told: Told) -> Value {
     let mut body = told.is(200).json();
     body["log_index"].take();
@@ -14,7 +14,7 @@ fn timeless(told: Told) -> Value {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_old_order_is_shown_repeated_and_refunded() {
+async fn evicted_order_is_read_replayed_and_refunded() {
     let shop = Shop::open_newest().await;
     shop.trial.until("a cold policy", mpss_domain::State::cold_policy).await;
     let actors = shop.trial.actors().await;

@@ -1,10 +1,10 @@
-//! Purchases that their subscriber is asked about by text, through the public API.
+//! Purchases that the subscriber confirms by SMS, through the public API.
 
 use mpss_domain::{Effect, EffectId, SmsText, State};
 
 use super::*;
 
-/// The code of the newest text that asks for one.
+/// Returns the code in the newest confirmation SMS.
 fn code_in(state: &State) -> Option<String> {
     let asked = state.effects_from(EffectId(0)).filter_map(|row| match &row.effect {
         Effect::Sms { text: SmsText::ConfirmPurchase { code, .. }, .. } => Some(format!("{code:06}")),
@@ -41,7 +41,7 @@ impl Shop {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_code_of_the_text_pays_once() {
+async fn confirmation_code_pays_once() {
     let shop = Shop::open().await;
     let account = shop.account(1, 10).await;
     let product = shop.product(Scope::Local).await;
@@ -64,7 +64,7 @@ async fn the_code_of_the_text_pays_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_refusal_and_wrong_codes_move_nothing() {
+async fn refusal_and_wrong_codes_move_no_money() {
     let shop = Shop::open().await;
     let account = shop.account(1, 10).await;
     let product = shop.product(Scope::Local).await;
@@ -87,7 +87,7 @@ async fn a_refusal_and_wrong_codes_move_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_not_understood_is_refused_by_field() {
+async fn invalid_confirmation_names_the_field() {
     let shop = Shop::open().await;
     shop.account(1, 10).await;
     let product = shop.product(Scope::Local).await;

@@ -26,7 +26,7 @@ impl Shop {
 }
 
 #[tokio::test(start_paused = true)]
-async fn bets_are_for_the_draw_that_is_open() {
+async fn bets_belong_to_the_open_draw() {
     let shop = Shop::open().await;
     shop.account(1, 100).await;
     let product = shop.lottery().await;
@@ -63,7 +63,7 @@ async fn bets_are_for_the_draw_that_is_open() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_cancelled_draw_gives_every_bet_its_money_back() {
+async fn cancelled_draw_refunds_every_bet() {
     let shop = Shop::open().await;
     let account = shop.account(1, 100).await;
     let product = shop.lottery().await;

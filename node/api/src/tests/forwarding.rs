@@ -1,5 +1,4 @@
-//! Requests that belong to another province: passed on as they came, once, and answered as it
-//! answers.
+//! Requests for another province are forwarded once and unchanged, and its response is returned.
 
 use mpss_test_province::visitor;
 
@@ -50,7 +49,7 @@ fn elsewhere() -> Vec<(Asking, u8)> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn each_goes_where_it_belongs_as_it_came() {
+async fn request_is_forwarded_unchanged_to_owning_province() {
     let shop = Shop::open().await;
     let headers = vec![
         ("content-type", "application/json"),
@@ -78,7 +77,7 @@ async fn each_goes_where_it_belongs_as_it_came() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_was_passed_on_is_not_passed_on_again() {
+async fn forwarded_request_is_not_forwarded_again() {
     let shop = Shop::open().await;
     for (asking, _) in elsewhere() {
         let path = asking.path.clone();
@@ -90,7 +89,7 @@ async fn what_was_passed_on_is_not_passed_on_again() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn certainly_not_done_and_not_known_are_never_confused() {
+async fn not_done_and_unknown_are_distinguished() {
     let shop = Shop::open().await;
     for (error, sure) in [
         (PeerError::NotConnected as fn(ProvinceId) -> PeerError, true),
@@ -113,7 +112,7 @@ async fn certainly_not_done_and_not_known_are_never_confused() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_order_is_taken_where_the_buyer_was_when_it_was_asked_elsewhere() {
+async fn forwarded_order_keeps_buyers_location() {
     let shop = Shop::open().await;
     let roaming = shop.product(Scope::Roaming).await;
     let buy = |key: &str| {
@@ -122,11 +121,11 @@ async fn an_order_is_taken_where_the_buyer_was_when_it_was_asked_elsewhere() {
         });
         Asking::post("/v1/orders", key, &body)
     };
-    // Asked first at a node of 51: the buyer is there, so what is sold to visitors of 44 is hidden.
+    // First received by a node of 51: the buyer is there, so products for visitors to 44 are hidden.
     let told = shop.ask(buy("far").header("mpss-forwarded", "51")).await;
     told.problem(422, "not_visible");
     assert_eq!(told.json()["because"], "not_visiting_now");
-    // The same request asked here is the same request: the body does not change on the way.
+    // Sent here directly it is the same request, because forwarding does not change the body.
     let again = shop.ask(buy("far")).await;
     assert_eq!((again.bytes, again.headers.contains_key("idempotent-replayed")), (told.bytes, true));
     let here = shop.ask(buy("here")).await;
@@ -134,7 +133,7 @@ async fn an_order_is_taken_where_the_buyer_was_when_it_was_asked_elsewhere() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_visitors_order_is_taken_here_and_paid_at_home() {
+async fn visitors_order_is_accepted_here_and_paid_at_home() {
     let shop = Shop::open().await;
     let roaming = shop.product(Scope::Roaming).await;
     let done = json!({"result": {"kind": "done"}, "log_index": 5}).to_string();

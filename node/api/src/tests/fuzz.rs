@@ -1,18 +1,18 @@
-//! Whatever is sent: never a 5xx, never a panic, always a problem with its code, and nothing moves.
+//! Fuzzing of the public API: no input causes a 5xx or a panic or moves money, and every error has a code.
 
 use proptest::prelude::*;
 use proptest::test_runner::{Config, TestCaseError, TestRunner};
 
 use super::*;
 
-/// Cases in one run, unless `PROPTEST_CASES` in the environment says another number.
+/// Number of cases in one run, unless the environment variable `PROPTEST_CASES` is set.
 const CASES: u32 = 1_500;
 
 fn cases() -> u32 {
     std::env::var("PROPTEST_CASES").ok().and_then(|text| text.parse().ok()).unwrap_or(CASES)
 }
 
-/// Strings that have broken something somewhere.
+/// Strings that commonly break parsers.
 const NASTY: [&str; 24] = [
     "",
     " ",
@@ -61,7 +61,7 @@ fn json_value() -> impl Strategy<Value = Value> {
     })
 }
 
-/// The fields that exist somewhere.
+/// Field names of all requests.
 const FIELDS: [&str; 29] = [
     "msisdn",
     "kind",
@@ -176,7 +176,7 @@ fn check(told: &Told, question: bool) -> Result<(), TestCaseError> {
 }
 
 #[test]
-fn whatever_is_sent_is_refused_by_name_and_nothing_moves() {
+fn arbitrary_input_is_rejected_with_a_code_and_moves_no_money() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
     let shop = runtime.block_on(Shop::open());
     runtime.block_on(shop.account(1, 10));

@@ -1,4 +1,4 @@
-//! Calls that voice gateways bring, step by step.
+//! IVR calls from voice gateways, step by step.
 
 use mpss_domain::{AccountKind, AccountSelector, AccountStatus, Effect, EffectId, SmsText, State};
 use mpss_test_province::visitor;
@@ -9,7 +9,7 @@ const KEY: [u8; 32] = [0x7c; 32];
 const OTHER_KEY: [u8; 32] = [0x7d; 32];
 const WRONG: &str = "591837";
 
-/// A shop that two gateways bring calls to.
+/// Starts a province with two voice gateways.
 async fn shop() -> Shop {
     shop_with(|_| {}).await
 }
@@ -27,7 +27,7 @@ async fn shop_with(change: impl FnOnce(&mut mpss_config::Settings)) -> Shop {
     Shop::open_over(trial, |_| {})
 }
 
-/// A call as a gateway holds it.
+/// A gateway's state of a call.
 #[derive(Debug, Clone)]
 struct Caller {
     call: String,
@@ -72,7 +72,7 @@ impl Shop {
         self.ask(self.signed_step(&caller.path(), &caller.body(digits), &KEY)).await
     }
 
-    /// Plays keys one after the other; gives the ids of what the last answer says, and the answer.
+    /// Enters the keys in turn. Returns the prompt ids of the last response, and that response.
     async fn plays(&self, caller: &mut Caller, keys: &[&str]) -> (Vec<String>, Value) {
         let first = (caller.step == 1).then_some(None);
         let mut last = Value::Null;
@@ -94,7 +94,7 @@ impl Shop {
         self.trial.context.replica.read(|state| state.subscriber(local(last)).unwrap().credential.failures)
     }
 
-    /// What a step can have changed; a repetition is an entry of the log, and changes nothing of it.
+    /// Returns the state that a step can change. A repeated step adds a log entry but changes none of it.
     fn moved(&self, last: u64) -> (AccountStatus, u8, usize) {
         (self.account_is(last), self.failures(last), self.texts_about(|_| true))
     }
@@ -109,7 +109,7 @@ impl Shop {
 }
 
 #[tokio::test(start_paused = true)]
-async fn whoever_calls_asks_for_what_a_step_changes() {
+async fn caller_is_the_actor_of_a_steps_change() {
     let shop = shop().await;
     shop.account(1, 50).await;
     let mut call = shop.rings("c-1", local(1));
@@ -119,7 +119,7 @@ async fn whoever_calls_asks_for_what_a_step_changes() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_caller_hears_the_balance_freezes_and_thaws_and_is_told_by_text() {
+async fn caller_gets_balance_freezes_and_unfreezes_with_sms_notifications() {
     let shop = shop().await;
     shop.account(1, 50).await;
     let mut call = shop.rings("c-1", local(1));
@@ -141,13 +141,13 @@ async fn a_caller_hears_the_balance_freezes_and_thaws_and_is_told_by_text() {
     let (says, answer) = shop.plays(&mut call, &["0"]).await;
     assert_eq!((says, &answer["transfer_to"]), (vec!["put_through".to_owned()], &json!("10000")));
     assert!(answer["state"].is_null());
-    // Somebody without an account, in English.
+    // A caller without an account, in English.
     let (says, answer) = shop.plays(&mut shop.rings("c-2", local(2)), &["2", "1"]).await;
     assert_eq!((says[0].as_str(), &answer["language"]), ("no_accounts", &json!("en-US")));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_step_that_comes_again_gets_the_same_answer_and_does_nothing_again() {
+async fn repeated_step_gets_same_response_and_has_no_effect() {
     let shop = shop().await;
     shop.account(1, 50).await;
     let mut call = shop.rings("c-1", local(1));
@@ -158,7 +158,7 @@ async fn a_step_that_comes_again_gets_the_same_answer_and_does_nothing_again() {
             let again = shop.steps(&call, digits).await.is(200);
             assert_eq!(again.bytes, first.bytes, "step {}", call.step);
         }
-        // What is entered the second time is not looked at: a step is done once.
+        // The input of the repetition is ignored, because a step is executed once.
         if matches!(digits, Some(WRONG | RIGHT)) {
             let other = if digits == Some(WRONG) { RIGHT } else { WRONG };
             assert_eq!(shop.steps(&call, Some(other)).await.is(200).bytes, first.bytes);
@@ -176,7 +176,7 @@ async fn a_step_that_comes_again_gets_the_same_answer_and_does_nothing_again() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn wrong_passwords_count_and_lock_by_voice_too() {
+async fn wrong_passwords_count_and_lock_over_ivr() {
     let shop = shop().await;
     shop.account(1, 50).await;
     let mut call = shop.rings("c-1", local(1));
@@ -186,14 +186,14 @@ async fn wrong_passwords_count_and_lock_by_voice_too() {
     let mut call = shop.rings("c-2", local(1));
     let (says, _) = shop.plays(&mut call, &["1", "2", WRONG, WRONG]).await;
     assert!(says[0].starts_with("refusal."), "{says:?}");
-    // Locked: the right one does not help.
+    // While it is locked, the right password is refused too.
     let (says, _) = shop.plays(&mut shop.rings("c-3", local(1)), &["1", "2", RIGHT]).await;
     assert_eq!(says, ["refusal.password_locked", "goodbye"]);
     assert_eq!(shop.account_is(1), AccountStatus::Active);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_purchase_is_confirmed_by_the_code_of_the_text() {
+async fn purchase_is_confirmed_with_sms_code_over_ivr() {
     let shop = shop().await;
     let account = shop.account(1, 10).await;
     let product = shop.product(Scope::Local).await;
@@ -214,7 +214,7 @@ async fn a_purchase_is_confirmed_by_the_code_of_the_text() {
     let (says, _) = shop.plays(&mut call, &["4", "1", &code]).await;
     assert_eq!(says[0], "refusal.nothing_to_confirm");
     assert_eq!(shop.get(&format!("/v1/accounts/{account}")).await.is(200).json()["balance"], "9.00");
-    // And no.
+    // Declining works too.
     let order = shop.post("/v1/orders", "ask-2", body).await.is(201).json()["order_id"].as_str().unwrap().to_owned();
     let (says, _) = shop.plays(&mut call, &["4", "2", &shop.code_sent()]).await;
     assert_eq!(says[..3], ["purchase_refused", "name", "amount"]);
@@ -222,7 +222,7 @@ async fn a_purchase_is_confirmed_by_the_code_of_the_text() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn states_that_are_forged_foreign_or_too_old_are_refused() {
+async fn forged_foreign_or_expired_state_is_rejected() {
     let shop = shop().await;
     shop.account(1, 50).await;
     let mut call = shop.rings("c-1", local(1));
@@ -262,7 +262,7 @@ async fn states_that_are_forged_foreign_or_too_old_are_refused() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_not_understood_is_refused_by_field_and_without_the_keys() {
+async fn invalid_step_names_the_field_without_echoing_digits() {
     let shop = shop().await;
     let call = shop.rings("c-1", local(1));
     for (field, value, code) in [
@@ -288,7 +288,7 @@ async fn what_is_not_understood_is_refused_by_field_and_without_the_keys() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn visitors_are_told_where_to_call_and_strangers_nothing() {
+async fn visitor_is_referred_home_and_unknown_caller_learns_nothing() {
     let shop = shop().await;
     let (says, answer) = shop.plays(&mut shop.rings("c-1", visitor(1)), &["1"]).await;
     assert_eq!(says, ["home_elsewhere", "digits", "call_home", "goodbye"]);
@@ -301,7 +301,7 @@ async fn visitors_are_told_where_to_call_and_strangers_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn calls_end_when_the_caller_hangs_up_or_after_so_many_steps() {
+async fn call_ends_on_hang_up_or_step_limit() {
     let shop = shop_with(|settings| settings.ivr.call_steps_max = 4).await;
     shop.account(1, 50).await;
     let mut call = shop.rings("c-1", local(1));
@@ -316,7 +316,7 @@ async fn calls_end_when_the_caller_hangs_up_or_after_so_many_steps() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_document_driven_gateway_gets_voicexml_and_submits_its_form() {
+async fn voicexml_gateway_gets_document_and_submits_its_form() {
     let shop = shop().await;
     shop.account(1, 50).await;
     let call = shop.rings("c-1", local(1));
@@ -327,7 +327,7 @@ async fn a_document_driven_gateway_gets_voicexml_and_submits_its_form() {
     for keys in ["1", "2", RIGHT] {
         assert!(mpss_gateways::soap::read(xml.as_bytes()).is_ok(), "well-formed: {xml}");
         assert!(xml.contains("termchar") && xml.contains("prompts/zh-CN/"), "{xml}");
-        // As an interpreter does: every variable of the form, and the field.
+        // Submit every form variable and the field, as a VoiceXML interpreter does.
         let mut form = format!("digits={}", keys.replace('#', "%23"));
         for part in xml.split("<var name=\"").skip(1) {
             let (name, rest) = part.split_once('"').unwrap();

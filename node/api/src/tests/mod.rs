@@ -1,4 +1,4 @@
-//! The public API against a real replica, request by request.
+//! Tests of the public API against a real replica.
 
 #![allow(clippy::unwrap_used, reason = "tests")]
 
@@ -60,7 +60,7 @@ mod sp_batches;
 mod tickets;
 mod upp;
 
-/// A router over a province of one replica, and the provinces it passes requests on to.
+/// The API of a province with one replica, and the fake provinces to which it forwards.
 struct Shop {
     trial: Trial,
     router: Router,
@@ -87,14 +87,14 @@ impl Told {
         self.headers.get(name).map(|value| value.to_str().unwrap())
     }
 
-    /// The answer, which must be of this status.
+    /// Asserts the status.
     #[track_caller]
     fn is(self, status: u16) -> Self {
         assert_eq!(self.status.as_u16(), status, "{}", String::from_utf8_lossy(&self.bytes));
         self
     }
 
-    /// A problem of this status and code, and the field it blames.
+    /// Asserts a problem document with this status and code, and returns the field that it names.
     #[track_caller]
     fn problem(&self, status: u16, code: &str) -> Option<String> {
         assert_eq!(self.status.as_u16(), status, "{}", String::from_utf8_lossy(&self.bytes));
@@ -111,7 +111,7 @@ impl Told {
     }
 }
 
-/// One request as it is put together.
+/// A request under construction.
 #[derive(Debug, Clone)]
 struct Asking {
     method: &'static str,
@@ -229,7 +229,7 @@ impl Shop {
         Self { trial, router: api.door(Door::Development), forwarded: api.door(Door::Forwarded), elsewhere }
     }
 
-    /// The door of another node of the province, as it were.
+    /// Returns the router of a second node over the same replica.
     fn beside(&self, change: impl FnOnce(&mut Context)) -> Router {
         let mut context = self.trial.context.clone();
         change(&mut context);
@@ -239,8 +239,8 @@ impl Shop {
         api(context, home, serving, options).door(Door::Development)
     }
 
-    /// Sends a request. Unless it names its caller, a subscriber's own data is requested by that subscriber, and everything
-    /// else by the built-in users.
+    /// Sends a request. Unless it names its caller, a subscriber's own data is requested by that subscriber, and
+    /// everything else by the built-in users.
     async fn ask(&self, mut asking: Asking) -> Told {
         let has = |header| asking.headers.iter().any(|(name, _)| *name == header);
         let router = if has(mpss_routing::wire::FORWARDED_HEADER) { &self.forwarded } else { &self.router };
@@ -250,7 +250,7 @@ impl Shop {
         ask(router, asking).await
     }
 
-    /// The owner of the row in the path, or else the subscriber that the request names.
+    /// Returns the owner of the row in the path, or else the subscriber that the request names.
     fn owner(&self, asking: &Asking) -> Option<Msisdn> {
         let (state, words) = (self.trial.context.replica.view(), asking.path.split(['/', '?', '=', '&']));
         let of_word = |word: &str| {
@@ -278,18 +278,18 @@ impl Shop {
         self.ask(Asking::post(path, key, &body)).await
     }
 
-    /// An account with money in it.
+    /// Opens an account with a balance.
     async fn account(&self, last: u64, yuan: i64) -> String {
         self.trial.open(local(last), Money::yuan(yuan)).await.to_string()
     }
 
-    /// A product for one yuan.
+    /// Publishes a product for one yuan.
     async fn product(&self, scope: Scope) -> String {
         self.trial.product(scope).await.to_string()
     }
 }
 
-/// The body of a purchase.
+/// Returns the body of a purchase.
 fn purchase(last: u64, product: &str) -> Value {
     json!({
         "msisdn": local(last).to_string(), "product_id": product, "quantity": 1, "account_kind": "virtual",
@@ -297,7 +297,7 @@ fn purchase(last: u64, product: &str) -> Value {
     })
 }
 
-/// How the other provinces answer what is passed on to them.
+/// How the other provinces respond to forwarded requests.
 #[derive(Debug, Clone)]
 enum Reply {
     Answers(u16, Vec<(&'static str, &'static str)>, String),
@@ -305,7 +305,7 @@ enum Reply {
     Never,
 }
 
-/// The other provinces.
+/// Fake transport to the other provinces.
 struct Elsewhere {
     reply: Mutex<Reply>,
     calls: Mutex<Vec<(ProvinceId, PeerDoor, PeerCall)>>,
@@ -352,7 +352,7 @@ impl PeerTransport for Elsewhere {
                 }
                 Reply::Fails(error) => Err(error(province)),
                 Reply::Never => {
-                    // As a real link: the deadline is the transport's to keep.
+                    // Like a real link, the transport enforces the timeout.
                     let _ = tokio::time::timeout(deadline, std::future::pending::<()>()).await;
                     Err(PeerError::Unknown(province))
                 }
@@ -361,7 +361,7 @@ impl PeerTransport for Elsewhere {
     }
 }
 
-/// Every byte that a shop leaves on its disk.
+/// Stops the province and returns the contents of all its files.
 async fn what_is_left_of(shop: Shop) -> Vec<u8> {
     let folder = shop.trial.stop().await;
     let mut bytes = Vec::new();

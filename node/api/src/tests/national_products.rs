@@ -1,4 +1,4 @@
-//! Copies of national goods in a province's catalogue.
+//! Cached national products in a province's catalogue.
 
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::products::national_goods::{GoodsChange, NationalProduct, NationalSp, TakeGoods};
@@ -25,7 +25,7 @@ fn on_sale(serial: u16, title: &str) -> GoodsChange {
     })
 }
 
-/// A shop that knows two national products.
+/// Starts a province that has cached two national products.
 async fn copies() -> Shop {
     let shop = Shop::open().await;
     let id = SpId::issue(ISSUED, ProvinceId::NATIONAL, 1);
@@ -36,7 +36,7 @@ async fn copies() -> Shop {
 }
 
 impl Shop {
-    /// The titles of a catalogue, and whether it is complete.
+    /// Returns the titles in a catalogue, and whether it is complete.
     async fn titles(&self) -> (Vec<String>, bool) {
         let told = self.get(&format!("/v1/catalogue?msisdn={}", local(1))).await.is(200).json();
         let titles = told["products"].as_array().unwrap().iter().map(|row| row["title"].as_str().unwrap().to_owned());
@@ -45,7 +45,7 @@ impl Shop {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_province_shows_national_goods_while_the_national_platform_is_down() {
+async fn national_products_are_listed_while_national_platform_is_down() {
     let shop = copies().await;
     shop.elsewhere.replies(Reply::Fails(PeerError::Unreachable));
     assert_eq!(shop.titles().await, (vec!["flight".to_owned(), "train".to_owned()], true));
@@ -59,7 +59,7 @@ async fn a_province_shows_national_goods_while_the_national_platform_is_down() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_was_withdrawn_a_moment_ago_is_not_shown() {
+async fn just_withdrawn_national_product_is_not_listed() {
     let shop = copies().await;
     let gone = ProductId::issue(ISSUED, ProvinceId::NATIONAL, 2).to_string();
     let told = json!({"changes": [{"change": "gone", "product_id": gone}], "upto": 8, "newest": 8});
@@ -67,14 +67,14 @@ async fn what_was_withdrawn_a_moment_ago_is_not_shown() {
     assert_eq!(shop.titles().await, (vec!["train".to_owned()], true));
     let (province, _, asked) = shop.elsewhere.calls().pop().unwrap();
     assert!(province.is_national() && asked.path == "/v1/national-goods?after=7", "{}", asked.path);
-    // Once the copies are newer than the news, the news say nothing.
+    // Changes that are older than the cached products are ignored.
     let take = TakeGoods { after: 7, upto: 9, anew: false, changes: vec![on_sale(2, "flight again")] };
     shop.trial.propose(Verb::TakeNationalGoods(Box::new(take))).await;
     assert_eq!(shop.titles().await.0, ["flight again", "train"]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_national_platform_that_hangs_holds_nobody_up_for_long() {
+async fn hanging_national_platform_delays_catalogue_only_briefly() {
     let shop = copies().await;
     shop.elsewhere.replies(Reply::Never);
     let told = tokio::time::timeout(Duration::from_secs(5), shop.titles()).await;
@@ -82,7 +82,7 @@ async fn a_national_platform_that_hangs_holds_nobody_up_for_long() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn changes_are_asked_for_at_the_national_platform() {
+async fn product_changes_are_fetched_from_national_platform() {
     let shop = Shop::open().await;
     shop.get("/v1/national-goods?after=5").await.is(404);
     let (province, _, asked) = shop.elsewhere.calls().pop().unwrap();

@@ -1,5 +1,4 @@
-//! The OpenAPI document: every route is in it, everything in it is served, and it is what OpenAPI 3.1
-//! says a document is.
+//! The OpenAPI document: it has every route, every operation in it is served, and it conforms to OpenAPI 3.1.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -26,13 +25,13 @@ fn operations(document: &Value) -> Vec<(String, &'static str, Value)> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_described_is_served_and_nothing_else_is() {
+async fn exactly_the_documented_operations_are_served() {
     let shop = Shop::open().await;
     let served = shop.get("/openapi.json").await.is(200);
     assert_eq!(served.header("content-type"), Some("application/json"));
     let document = described();
     assert_eq!(served.json(), document);
-    // What is passed on to the national platform is there.
+    // Requests that are forwarded to the national platform count as served.
     shop.elsewhere.replies(Reply::Answers(200, Vec::new(), "{}".to_owned()));
     for (path, item) in document["paths"].as_object().unwrap() {
         let concrete = path.replace("{id}", "x").replace("{msisdn}", "x");
@@ -52,8 +51,8 @@ async fn what_is_described_is_served_and_nothing_else_is() {
 }
 
 #[test]
-fn routes_are_only_added_together_with_their_description() {
-    // `.route(` would serve what is not described; `route!` cannot.
+fn routes_are_added_only_with_their_description() {
+    // `.route(` would serve an undocumented route; `route!` cannot.
     let mut declared = 0;
     let mut folders = vec![PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("src")];
     while let Some(folder) = folders.pop() {
@@ -73,7 +72,7 @@ fn routes_are_only_added_together_with_their_description() {
 }
 
 #[test]
-fn the_interface_has_what_was_published() {
+fn published_operations_still_exist() {
     let document = described();
     let have: BTreeSet<_> =
         operations(&document).into_iter().map(|(path, method, _)| format!("{method} {path}")).collect();
@@ -120,7 +119,7 @@ fn the_interface_has_what_was_published() {
 }
 
 #[test]
-fn every_operation_describes_its_parameters_answers_and_problems() {
+fn every_operation_describes_its_parameters_responses_and_problems() {
     let document = described();
     assert!(document["openapi"].as_str().unwrap().starts_with("3.1."), "{}", document["openapi"]);
     assert_eq!(document["info"]["version"], env!("CARGO_PKG_VERSION"));
@@ -181,7 +180,7 @@ fn every_operation_describes_its_parameters_answers_and_problems() {
 }
 
 #[test]
-fn every_reference_leads_somewhere_and_every_field_is_described() {
+fn every_reference_resolves_and_every_field_is_described() {
     let document = described();
     let schemas = document["components"]["schemas"].as_object().unwrap();
     let mut used = BTreeSet::new();
@@ -199,7 +198,7 @@ fn every_reference_leads_somewhere_and_every_field_is_described() {
     for field in ["msisdn", "product_id", "quantity", "channel"] {
         assert!(needs(order, field), "{field}");
     }
-    // Only a bill goes without the password, and a top-up that is no payment.
+    // Only a bill payment and a top-up may omit the password.
     let with_password = schemas.iter().filter(|(_, schema)| schema["properties"]["payment_password"].is_object());
     for (name, schema) in with_password {
         let may_go_without = ["PlaceOrder", "TopUpAccount"].contains(&name.as_str());
@@ -242,7 +241,7 @@ fn fields_are_described(name: &str, schema: &Value) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn answers_have_the_fields_that_are_described() {
+async fn responses_match_their_schemas() {
     let shop = Shop::open().await;
     let account = shop.account(1, 10).await;
     let product = shop.product(Scope::Local).await;
@@ -271,7 +270,7 @@ async fn answers_have_the_fields_that_are_described() {
     }
 }
 
-/// A small part of JSON Schema: types, required fields, no fields that are not described.
+/// Validates a subset of JSON Schema: types, required fields and the absence of undocumented fields.
 pub(super) fn fits(document: &Value, schema: &Value, value: &Value, place: &str) {
     if let Some(reference) = schema["$ref"].as_str() {
         let name = reference.rsplit('/').next().unwrap();
@@ -297,7 +296,7 @@ pub(super) fn fits(document: &Value, schema: &Value, value: &Value, place: &str)
                 assert!(fields.contains_key(required.as_str().unwrap()), "{place} lacks {required}");
             }
             for (name, value) in fields {
-                // A map names no fields and says what its values are.
+                // A map has a schema for its values instead of named fields.
                 let others = &schema["additionalProperties"];
                 let described = schema["properties"].get(name).unwrap_or(others);
                 assert!(described.is_object(), "{place}.{name} is not described");
@@ -312,7 +311,7 @@ pub(super) fn fits(document: &Value, schema: &Value, value: &Value, place: &str)
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_document_is_there_as_pages() {
+async fn document_is_served_as_html_pages() {
     let shop = Shop::open().await;
     let page = async |path: &str| {
         let page = shop.get(path).await.is(200);
@@ -337,9 +336,9 @@ async fn the_document_is_there_as_pages() {
     assert!(guide.contains("<table>") && guide.contains("http_message_signatures"), "with the program: {guide}");
 }
 
-/// Whoever copies an example from the pages gets an answer about the business, not about its form.
+/// An example copied from the pages must pass validation.
 #[tokio::test(start_paused = true)]
-async fn samples_of_requests_are_of_good_form() {
+async fn sample_requests_pass_validation() {
     let shop = Shop::open().await;
     shop.elsewhere.replies(Reply::Answers(200, Vec::new(), "{}".to_owned()));
     let mut wrong = Vec::new();
@@ -369,9 +368,9 @@ async fn samples_of_requests_are_of_good_form() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// What SPs are told is described from structures of its own: they must be those that are sent and read.
+/// Webhooks are documented with separate types, which must match those that are sent and parsed.
 #[test]
-fn what_sps_are_told_is_as_described() {
+fn webhooks_match_their_schemas() {
     use mpss_gateways::sp::{Answer, BillAnswer, BillQuery, Notice, NoticeKind, RecipientPart};
     let document = described();
     let schemas = &document["components"]["schemas"];
@@ -410,7 +409,7 @@ fn what_sps_are_told_is_as_described() {
 }
 
 #[test]
-fn words_of_answers_are_all_there_are() {
+fn documented_enum_values_are_complete() {
     let document = described();
     let said = |schema: &str, field: &str| -> BTreeSet<String> {
         let words = document["components"]["schemas"][schema]["properties"][field]["enum"].as_array();
@@ -424,7 +423,7 @@ fn words_of_answers_are_all_there_are() {
 }
 
 #[test]
-fn every_operation_has_an_act_and_a_door_and_every_act_an_operation() {
+fn every_operation_has_permission_and_listener_and_every_permission_is_used() {
     let mut used = BTreeSet::new();
     for (path, method, operation) in operations(&described()) {
         let has_all = operation["x-mpss-door"][0].is_string() && operation["security"].is_array();

@@ -1,12 +1,11 @@
-//! Too much, too slow, broken: answered early, and never without saying whether something may have
-//! happened.
+//! Overload, timeouts and failures: the response is early and says whether the request may have been applied.
 
 use mpss_test_province::visitor;
 
 use super::*;
 
 #[tokio::test(start_paused = true)]
-async fn more_than_the_bound_is_refused_at_once_and_health_still_answers() {
+async fn requests_over_the_limit_are_rejected_at_once_and_health_still_responds() {
     let shop = Shop::open_with(|options| options.requests_in_flight_max = 1).await;
     shop.elsewhere.replies(Reply::Never);
     let slow = shop.ask(Asking::get(format!("/v1/subscribers/{}", visitor(1))));
@@ -25,7 +24,7 @@ async fn more_than_the_bound_is_refused_at_once_and_health_still_answers() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_change_that_takes_too_long_may_have_happened_a_question_did_not() {
+async fn timed_out_change_is_unknown_and_timed_out_read_is_not_done() {
     let shop = Shop::open_with(|options| {
         options.request_deadline = Duration::from_millis(40);
         options.body_deadline = Duration::from_millis(40);
@@ -42,7 +41,7 @@ async fn a_change_that_takes_too_long_may_have_happened_a_question_did_not() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_body_that_does_not_come_changes_nothing() {
+async fn missing_body_changes_nothing() {
     let shop = Shop::open_with(|options| options.body_deadline = Duration::from_millis(20)).await;
     let never = Body::from_stream(futures::stream::pending::<Result<bytes::Bytes, std::io::Error>>());
     let request = Request::post("/v1/orders").header("idempotency-key", "k").header("content-type", "application/json");
@@ -51,7 +50,7 @@ async fn a_body_that_does_not_come_changes_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_subscriber_is_slowed_down_and_the_others_are_not() {
+async fn rate_limit_of_one_subscriber_does_not_affect_others() {
     let shop = Shop::open_with(|options| options.subscriber_requests_per_second = 1).await;
     let product = shop.product(Scope::Local).await;
     let mut slowed = 0;
@@ -70,7 +69,7 @@ async fn one_subscriber_is_slowed_down_and_the_others_are_not() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn waits_are_a_wish_that_never_outlives_its_bound() {
+async fn wait_preference_is_optional_and_limited() {
     let shop = Shop::open().await;
     shop.account(1, 10).await;
     let product = shop.product(Scope::Local).await;
@@ -84,7 +83,7 @@ async fn waits_are_a_wish_that_never_outlives_its_bound() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_stopped_replica_says_so() {
+async fn stopped_replica_reports_that_it_is_stopped() {
     let shop = Shop::open().await;
     shop.account(1, 10).await;
     let product = shop.product(Scope::Local).await;

@@ -5,7 +5,7 @@ use mpss_secrets::code_digits::CodeDigits;
 use super::*;
 
 impl Shop {
-    /// Something for two yuan that is paid per use.
+    /// Publishes a pay-per-use product for two yuan.
     async fn rides(&self) -> String {
         let sp = json!({"name": "metro", "notice_url": "http://metro"});
         let sp = self.post("/v1/sps", "metro", sp).await.is(201).json();
@@ -44,7 +44,7 @@ fn digits(told: &Told) -> String {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_code_pays_once_without_number_or_password() {
+async fn payment_code_pays_once_without_number_or_password() {
     let shop = Shop::open().await;
     let account = shop.account(1, 100).await;
     let product = shop.rides().await;
@@ -69,7 +69,7 @@ async fn a_code_pays_once_without_number_or_password() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn of_two_machines_at_once_one_is_paid() {
+async fn only_one_of_two_concurrent_uses_is_paid() {
     let shop = Shop::open().await;
     let account = shop.account(1, 100).await;
     let product = shop.rides().await;
@@ -84,7 +84,7 @@ async fn of_two_machines_at_once_one_is_paid() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_no_code_is_refused_by_name() {
+async fn invalid_payment_code_is_rejected() {
     let shop = Shop::open().await;
     let account = shop.account(1, 100).await;
     let product = shop.rides().await;
@@ -104,7 +104,7 @@ async fn what_is_no_code_is_refused_by_name() {
     shop.present("book", &book, &good).await.problem(422, "not_pay_per_use");
     let nothing = "G20260101120000000-44-00001";
     shop.present("nothing", nothing, &good).await.problem(422, "product_not_found");
-    // A code of a province that nobody is connected to.
+    // A code of a province that is not connected.
     let far = CodeDigits::draw(ProvinceId::new(65).unwrap(), &*shop.trial.context.seams.random);
     shop.present("far", &product, far.reveal()).await.problem(503, "unavailable");
 
@@ -131,7 +131,7 @@ async fn what_is_no_code_is_refused_by_name() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn no_code_is_ever_written_to_disk() {
+async fn payment_code_is_never_written_to_disk() {
     let shop = Shop::open().await;
     let account = shop.account(1, 100).await;
     let product = shop.rides().await;

@@ -1,4 +1,4 @@
-//! PIN cards through the public API: a PIN is in a batch's body and in its buyer's answer, and nowhere in between.
+//! PIN cards through the public API. A PIN is in plaintext only in the upload and in the response to its buyer.
 
 use mpss_secrets::card_cipher::CardCipher;
 
@@ -10,7 +10,7 @@ fn card(number: &str, pin: &str, expires: &str) -> Value {
     json!({"number": number, "pin": pin, "expires": expires})
 }
 
-/// Three cards that are good, and three lines that are not.
+/// Returns three valid cards and three invalid lines.
 fn batch() -> Value {
     json!({"batch_id": "2026/001", "cards": [
         card("8888000000000001", PIN[0], "2099-12-31"),
@@ -23,7 +23,7 @@ fn batch() -> Value {
 }
 
 impl Shop {
-    /// A product of application card sale, on sale for one yuan.
+    /// Publishes a `card_sale` product for one yuan.
     async fn card_product(&self) -> String {
         let sp = json!({"name": "cards", "notice_url": "http://127.0.0.1:9/"});
         let sp = self.post("/v1/sps", "card-sp", sp).await.is(201).json();
@@ -50,14 +50,14 @@ impl Shop {
 }
 
 #[tokio::test(start_paused = true)]
-async fn cards_are_loaded_bought_and_shown_to_their_buyer() {
+async fn cards_are_loaded_bought_and_revealed_to_their_buyer() {
     let shop = Shop::open().await;
     shop.account(1, 10).await;
     shop.account(2, 10).await;
     let product = shop.card_product().await;
     assert_eq!(shop.counts(&product).await, [0; 6]);
 
-    // Each line has its result, and nothing of a PIN is repeated.
+    // Each line has a result, and no part of a PIN is echoed.
     let path = format!("/v1/products/{product}/cards");
     let told = shop.post(&path, "load", batch()).await.is(200);
     let body = told.json();
@@ -69,19 +69,19 @@ async fn cards_are_loaded_bought_and_shown_to_their_buyer() {
     assert!(PIN.iter().all(|pin| !String::from_utf8_lossy(&told.bytes).contains(pin)));
     assert_eq!(shop.counts(&product).await, [2, 2, 0, 0, 0, 0]);
 
-    // The same batch again: by its request id the same bytes, by its own name the same results.
+    // The same idempotency key gets the same bytes, and the same batch id the same results.
     let again = shop.post(&path, "load", batch()).await.is(200);
     assert_eq!((again.bytes, again.headers.get("idempotent-replayed").is_some()), (told.bytes, true));
     let again = shop.post(&path, "load-2", batch()).await.is(200);
     assert_eq!((again.header("idempotent-replayed"), &again.json()["results"]), (None, &body["results"]));
-    // Another PIN is another batch, though PINs are in no digest that could be searched.
+    // A different PIN makes a different batch, although no searchable digest contains a PIN.
     let mut other = batch();
     other["cards"][0]["pin"] = json!("1111");
     shop.post(&path, "load", other.clone()).await.problem(422, "duplicate_request");
     shop.post(&path, "load-3", other).await.problem(422, "batch_mismatch");
     assert_eq!(shop.counts(&product).await, [2, 2, 0, 0, 0, 0]);
 
-    // Sold and delivered in one step, by ourselves: the card that ends first.
+    // The platform sells and delivers in one step, taking the card that expires first.
     let first = shop.buy("buy-1", 1, &product).await;
     let order = shop.get(&format!("/v1/orders/{first}")).await.is(200).json();
     assert_eq!((&order["status"], order.get("deliver_by")), (&json!("delivered"), None), "{order}");
@@ -89,7 +89,7 @@ async fn cards_are_loaded_bought_and_shown_to_their_buyer() {
     assert_eq!(words[2..], ["to be delivered from stock", "delivered from stock"]);
     assert!(PIN.iter().all(|pin| !order.to_string().contains(pin)));
 
-    // Shown to the buyer alone; the same for ever.
+    // Only the buyer can reveal it, and always gets the same card.
     let cards = format!("/v1/orders/{first}/cards");
     let by = |last| json!({"msisdn": local(last).to_string()});
     shop.post(&cards, "look-0", by(2)).await.problem(422, "not_the_buyer");
@@ -107,12 +107,12 @@ async fn cards_are_loaded_bought_and_shown_to_their_buyer() {
     let order = shop.get(&format!("/v1/orders/{first}")).await.is(200).json();
     assert_eq!(order["timeline"][4]["detail"], "the buyer has seen the cards");
 
-    // What was shown stays sold.
+    // A revealed card stays sold.
     let reason = json!({"reason": "changed my mind"});
     shop.post(&format!("/v1/orders/{first}/reversal"), "undo", reason.clone()).await.problem(422, "card_shown");
     let refund = json!({"amount": "1.00", "reason": "changed my mind"});
     shop.post(&format!("/v1/orders/{first}/refunds"), "refund", refund).await.problem(422, "card_shown");
-    // What was not is for sale again, for the next buyer.
+    // An unrevealed card returns to stock.
     let second = shop.buy("buy-2", 1, &product).await;
     shop.post("/v1/orders", "buy-3", purchase(2, &product)).await.problem(422, "out_of_stock");
     let half = json!({"amount": "0.50", "reason": "half a card"});
@@ -126,7 +126,7 @@ async fn cards_are_loaded_bought_and_shown_to_their_buyer() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_no_batch_is_refused_by_its_field() {
+async fn invalid_card_batch_names_the_field() {
     let shop = Shop::open().await;
     let product = shop.card_product().await;
     let path = format!("/v1/products/{product}/cards");
@@ -154,7 +154,7 @@ async fn what_is_no_batch_is_refused_by_its_field() {
     shop.post(&path, "none", json!({"batch_id": "B", "cards": []})).await.problem(422, "batch_size");
     let many: Vec<_> = (0..501).map(|at| card(&format!("{}", 88_880_000 + at), "1234", "2099-12-31")).collect();
     shop.post(&path, "many", json!({"batch_id": "B", "cards": many})).await.problem(422, "batch_size");
-    // The largest batch there may be fits into a body.
+    // The largest allowed batch fits into a request body.
     let largest: Vec<_> = (0..500).map(|at| card(&format!("{at:024}"), &format!("{at:032}"), "2099-12-31")).collect();
     let told = shop.post(&path, "largest", json!({"batch_id": "B", "cards": largest})).await.is(200).json();
     assert_eq!(told["loaded"], 500);
@@ -176,7 +176,7 @@ async fn what_is_no_batch_is_refused_by_its_field() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn without_the_key_nothing_is_loaded_and_nothing_counts_as_shown() {
+async fn without_vault_key_no_card_is_loaded_or_revealed() {
     let shop = Shop::open().await;
     shop.account(1, 10).await;
     let product = shop.card_product().await;
@@ -184,7 +184,7 @@ async fn without_the_key_nothing_is_loaded_and_nothing_counts_as_shown() {
     let closed = shop.beside(|context| context.pins = None);
     ask(&closed, Asking::post(&path, "load", &batch())).await.problem(422, "vault_closed");
     assert_eq!(shop.counts(&product).await, [0; 6]);
-    // It was refused before anything was remembered under the id.
+    // The refusal was not stored under the idempotency key.
     shop.post(&path, "load", batch()).await.is(200);
 
     let order = shop.buy("buy", 1, &product).await;
@@ -193,14 +193,14 @@ async fn without_the_key_nothing_is_loaded_and_nothing_counts_as_shown() {
     ask(&closed, look.clone()).await.problem(422, "vault_closed");
     let wrong = shop.beside(|context| context.pins = Some(CardCipher::new(&[1; 32])));
     ask(&wrong, look.clone()).await.problem(500, "internal");
-    // So the order can still be undone, or its cards be shown by a node that can.
+    // So the order can still be reversed, or a node with the key can reveal its cards.
     assert_eq!(shop.counts(&product).await, [2, 1, 0, 1, 0, 0]);
     let shown = shop.ask(look).await.is(200).json();
     assert_eq!(shown["cards"][0]["pin"], PIN[1]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn no_pin_is_ever_written_to_disk() {
+async fn pin_is_never_written_to_disk() {
     let shop = Shop::open().await;
     shop.account(1, 10).await;
     let product = shop.card_product().await;

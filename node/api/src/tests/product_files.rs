@@ -1,8 +1,8 @@
-//! Files of goods, line by line; and the rest of a product's life over HTTP.
+//! Import of product files, and changes and deletion of products over HTTP.
 
 use super::*;
 
-/// A shop whose newest rules are in force, and an SP's id.
+/// Returns a province and an SP's id.
 async fn market() -> (Shop, String) {
     let shop = Shop::open().await;
     let sp = shop.post("/v1/sps", "sp", json!({"name": "Lotto", "notice_url": "http://sp.example/"})).await.is(201);
@@ -21,7 +21,7 @@ impl Shop {
     }
 }
 
-/// The lines of an answer, and the counts it ends with.
+/// Returns the lines of a response and its final counts.
 fn lines(told: &Told) -> (Vec<Value>, Value) {
     assert_eq!(told.status, 200, "{}", String::from_utf8_lossy(&told.bytes));
     assert_eq!(told.header("content-type"), Some("application/x-ndjson"));
@@ -31,7 +31,7 @@ fn lines(told: &Told) -> (Vec<Value>, Value) {
     (lines, counts)
 }
 
-/// Line, code and field of what was refused.
+/// Returns the line number, code and field of each refusal.
 fn refused(lines: &[Value]) -> Vec<(u64, &str, &str)> {
     let refused = lines.iter().filter(|line| line.get("product_id").is_none());
     refused
@@ -42,7 +42,7 @@ fn refused(lines: &[Value]) -> Vec<(u64, &str, &str)> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn each_line_of_a_file_has_its_own_end() {
+async fn each_line_of_product_file_has_own_result() {
     let (shop, sp) = market().await;
     let elsewhere = sp.replace("-44-", "-51-");
     let long = "票".repeat(101);
@@ -101,7 +101,7 @@ async fn each_line_of_a_file_has_its_own_end() {
         ]
     );
     assert_eq!(counts, json!({"taken": 3, "refused": 20, "come_again": 0}));
-    // What is taken is a product like any other, in review.
+    // An imported product is in review like any other.
     let product = told[1]["product_id"].as_str().unwrap();
     let shown = shop.get(&format!("/v1/products/{product}")).await.is(200).json();
     assert_eq!(
@@ -109,25 +109,25 @@ async fn each_line_of_a_file_has_its_own_end() {
         (&json!("one, two"), &json!("in_review"), &json!("hua"), &json!(60_000))
     );
 
-    // The same again: the same answers, and nothing that was not there.
+    // Sending it again gives the same results and creates nothing.
     let products = shop.trial.context.replica.read(|state| state.products().count());
     for key in ["file", "another"] {
         let again = shop.file(key, "", file.clone()).await;
         assert_eq!(again.bytes, first.bytes);
     }
     assert_eq!(shop.trial.context.replica.read(|state| state.products().count()), products);
-    // Corrected and sent whole: what was wrong is taken now, what was there stays what it was.
+    // The corrected file imports the formerly invalid lines and leaves the others unchanged.
     let better = file.replace("1.0.0,a,r3", "1.00,a,r3").replace(",S1,", &format!(",{sp},"));
     let (better, counts) = lines(&shop.file("better", "", better).await);
     assert_eq!((&better[0], &counts["taken"]), (&told[0], &json!(5)));
-    // Something else under a number that is used.
+    // Different terms under a reference that is in use.
     let other = format!("sp_id,reference,title,application,scope,price\n{sp},r1,双色球,lottery,local,1.01\n");
     let (other, _) = lines(&shop.file("other", "", other).await);
     assert_eq!(refused(&other), [(2, "goods_reference_used", "reference")]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_file_as_a_whole_is_refused_before_its_lines() {
+async fn invalid_product_file_is_rejected_before_its_lines() {
     let (shop, sp) = market().await;
     let good = "reference,title,application,scope,price\nr1,a,lottery,local,1.00\n";
     let query = format!("&sp_id={sp}");
@@ -145,7 +145,7 @@ async fn a_file_as_a_whole_is_refused_before_its_lines() {
     }
     shop.file("k", &query, long).await.problem(413, "body_too_large");
     assert_eq!(shop.trial.context.replica.read(|state| state.products().count()), 0);
-    // The SP beside the file; GB18030 when the charset says so, and only then.
+    // The SP is given as a parameter. The file is GB18030 only if the charset says so.
     let (gb, _, _) =
         encoding_rs::GB18030.encode("reference,title,application,scope,price\nr1,双色球,lottery,local,1.00\n");
     assert_eq!(shop.file("k", &query, gb.to_vec()).await.problem(400, "invalid_text").as_deref(), Some("body"));
@@ -161,7 +161,7 @@ async fn a_file_as_a_whole_is_refused_before_its_lines() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_product_is_deleted_when_it_is_off_sale_and_is_gone_then() {
+async fn product_off_sale_can_be_deleted_and_is_then_not_found() {
     let (shop, sp) = market().await;
     let body = json!({"sp_id": sp, "title": "a", "application": "lottery", "scope": "local", "price": "1.00"});
     let product = shop.post("/v1/products", "up", body.clone()).await.is(201).json();
@@ -169,7 +169,7 @@ async fn a_product_is_deleted_when_it_is_off_sale_and_is_gone_then() {
     let step = async |step: &str, body: Value| shop.post(&format!("/v1/products/{product}/{step}"), step, body).await;
     step("review", json!({"decision": "approve"})).await.is(200);
     step("publish", json!({})).await.is(200);
-    // Another deadline alone is no change that anybody has to look at.
+    // Changing only the delivery deadline needs no review.
     let change = async |key: &str, body: &Value| {
         shop.ask(Asking::change("PUT", format!("/v1/products/{product}"), key, body)).await
     };

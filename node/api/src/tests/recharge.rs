@@ -1,4 +1,4 @@
-//! Top-up by recharge card through the public API, the driver of calls and a simulated platform.
+//! Top-up by recharge card, through the public API, the call driver and a simulated platform.
 
 use mpss_core::supervision::Tree;
 use mpss_gateways::recharge::RechargeRail;
@@ -10,7 +10,7 @@ use super::*;
 const PIN: &str = "730955118842907716";
 const OTHER: &str = "661320058841907211";
 
-/// A shop that has a platform, and somebody who drives its calls.
+/// A province with a simulated recharge platform and a call driver.
 struct Recharging {
     shop: Shop,
     platform: RechargeSimulator,
@@ -56,7 +56,7 @@ impl Recharging {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_card_is_checked_used_and_credited_once() {
+async fn recharge_card_is_checked_used_and_credited_once() {
     let here = Recharging::open().await;
     let (alice, bob) = (here.shop.account(1, 0).await, here.shop.account(2, 0).await);
     let taken = here.take(&alice, "t-1", PIN).await.is(202);
@@ -72,12 +72,12 @@ async fn a_card_is_checked_used_and_credited_once() {
     assert_eq!(calls, [(&json!("hold"), &json!("approved")), (&json!("capture"), &json!("approved"))], "{done}");
     assert!(done["calls"].as_array().unwrap().iter().all(|call| call["rail"] == "recharge"));
 
-    // The same request is the same answer, byte by byte, although it is credited by now.
+    // A repeated request gets the identical response, although the top-up is credited by now.
     let again = here.take(&alice, "t-1", PIN).await.is(202);
     assert_eq!((&again.bytes, again.header("idempotent-replayed")), (&taken.bytes, Some("true")));
-    // Another PIN under the same id is another content, though no digest tells a PIN.
+    // A different PIN under the same key is a different request, although no digest reveals a PIN.
     here.take(&alice, "t-1", OTHER).await.problem(422, "duplicate_request");
-    // The card is used up, for everybody.
+    // The card is used up for all subscribers.
     let told = here.take(&bob, "t-2", PIN).await;
     assert_eq!(told.problem(422, "recharge_card_used").as_deref(), Some("card_pin"));
     assert_eq!((here.balance(&alice).await, here.balance(&bob).await), ("50.00".into(), "0.00".into()));
@@ -89,10 +89,10 @@ async fn a_card_is_checked_used_and_credited_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_not_answered_is_asked_about_and_credited_once() {
+async fn timed_out_recharge_is_queried_and_credited_once() {
     let here = Recharging::open().await;
     let alice = here.shop.account(1, 0).await;
-    // Both the setting aside and the use are done, and neither answer comes.
+    // The platform executes both the reservation and the use, and both responses are lost.
     here.next(&[Trouble::AnswerLost, Trouble::None, Trouble::AnswerLost]);
     let taken = here.take(&alice, "t-1", PIN).await.is(202);
     let path = taken.header("location").unwrap().to_owned();
@@ -142,7 +142,7 @@ async fn racing_requests_for_one_card_have_one_winner() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_the_platform_refuses_is_told_by_its_name_and_guessing_is_locked() {
+async fn platform_refusal_is_reported_by_code_and_guessing_locks() {
     let here = Recharging::open().await;
     let alice = here.shop.account(1, 0).await;
     let set = |pin: &str, state| here.platform.book.lock().set_card(pin, Card { worth_fen: 100, state, key: None });
@@ -160,7 +160,7 @@ async fn what_the_platform_refuses_is_told_by_its_name_and_guessing_is_locked() 
         let done = here.came_to(&taken).await;
         assert_eq!((&done["status"], &done["refused_because"]), (&json!("refused"), &json!(because)), "{done}");
     }
-    // The platform refuses what it would do, with a code of its own.
+    // The platform refuses a valid card with a code of its own.
     let refused = Manner { next: vec![Trouble::Refused], refusal: "not_active".into(), ..Manner::default() };
     here.platform.temper.behave(refused);
     let taken = here.take(&alice, "t-1", PIN).await.is(202);
@@ -174,7 +174,7 @@ async fn what_the_platform_refuses_is_told_by_its_name_and_guessing_is_locked() 
     told.problem(422, "recharge_locked");
     assert!(told.json()["until"].is_string(), "{}", told.json());
     assert_eq!(here.balance(&alice).await, "0.00");
-    // A frozen account is not topped up, and nothing is asked.
+    // A frozen account is not topped up, and the platform is not called.
     let bob = here.shop.account(2, 0).await;
     let path = format!("/v1/accounts/{bob}/freeze");
     here.shop.post(&path, "f", json!({"payment_password": RIGHT})).await.is(200);
@@ -184,7 +184,7 @@ async fn what_the_platform_refuses_is_told_by_its_name_and_guessing_is_locked() 
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_no_top_up_by_card_is_refused_by_its_field() {
+async fn invalid_recharge_request_names_the_field() {
     let here = Recharging::open().await;
     let alice = here.shop.account(1, 0).await;
     let path = format!("/v1/accounts/{alice}/top-ups");

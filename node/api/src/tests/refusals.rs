@@ -1,4 +1,4 @@
-//! Malformed and refused requests: each with its code and the field to blame, and nothing moves.
+//! Malformed and refused requests: each response has a code and names the field, and no money moves.
 
 use mpss_test_province::visitor;
 
@@ -10,7 +10,7 @@ const ORDER: &str = "/v1/orders/O20261123090000000-44-00001";
 const PRODUCT: &str = "/v1/products/G20260101120000000-44-00001";
 
 #[tokio::test(start_paused = true)]
-async fn each_field_of_each_request_is_checked_by_name() {
+async fn each_invalid_field_of_each_request_is_named() {
     let shop = Shop::open().await;
     let before = shop.trial.commands();
     let open = json!({"msisdn": "18900000001", "kind": "virtual", "payment_password": RIGHT});
@@ -208,7 +208,7 @@ async fn each_field_of_each_request_is_checked_by_name() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn request_ids_and_media_types_are_checked() {
+async fn idempotency_keys_and_media_types_are_validated() {
     let shop = Shop::open().await;
     let good = || Asking::post("/v1/sps", "key", &json!({"name": "n", "notice_url": "http://127.0.0.1:9/"}));
     let told = shop.ask(good().without("idempotency-key")).await;
@@ -231,7 +231,7 @@ async fn request_ids_and_media_types_are_checked() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn bodies_are_bounded() {
+async fn body_size_is_limited() {
     let shop = Shop::open_with(|options| options.body_bytes_max = 1_000).await;
     let long = json!({"name": "n".repeat(2_000), "notice_url": "http://127.0.0.1:9/"});
     shop.post("/v1/sps", "key", long).await.problem(413, "body_too_large");
@@ -296,7 +296,7 @@ async fn paths_methods_and_parameters_are_checked() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_a_path_names_and_is_not_there_is_404() {
+async fn unknown_id_in_path_returns_404() {
     let shop = Shop::open().await;
     let password = json!({"payment_password": RIGHT});
     for (asking, code) in [
@@ -322,12 +322,12 @@ async fn what_a_path_names_and_is_not_there_is_404() {
         assert_eq!(told.status, 404, "{path}: {}", String::from_utf8_lossy(&told.bytes));
         told.problem(404, code);
     }
-    // What the body names is a matter of rules.
+    // An unknown id in the body is a business refusal.
     shop.post("/v1/orders", "8", purchase(1, "G20260101120000000-44-00001")).await.problem(422, "product_not_found");
 }
 
 #[tokio::test(start_paused = true)]
-async fn rules_refuse_by_name_and_say_what_they_know() {
+async fn business_refusals_have_code_and_details() {
     let shop = Shop::open().await;
     let account = shop.account(1, 2).await;
     let product = shop.product(Scope::Local).await;
@@ -366,7 +366,7 @@ async fn rules_refuse_by_name_and_say_what_they_know() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_catalogue_says_why_the_rest_is_hidden() {
+async fn catalogue_explains_hidden_products() {
     let shop = Shop::open().await;
     let (own, guests) = (shop.product(Scope::Local).await, shop.product(Scope::Roaming).await);
     let national = json!({"products": [{
@@ -401,7 +401,7 @@ async fn the_catalogue_says_why_the_rest_is_hidden() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_national_platform_that_is_down_hides_nothing_else() {
+async fn national_platform_outage_hides_no_local_product() {
     let shop = Shop::open().await;
     let own = shop.product(Scope::Local).await;
     shop.elsewhere.replies(Reply::Fails(PeerError::Unreachable));

@@ -1,8 +1,8 @@
-//! The same request id: the first answer again, byte by byte, or a refusal.
+//! Idempotency: a repeated key gets the identical response, or a refusal if the request differs.
 
 use super::*;
 
-/// Asks twice with the same id; once more with another body.
+/// Sends a request twice with the same key, and once more with a different body.
 async fn twice(shop: &Shop, status: u16, make: impl Fn() -> Asking, other: Option<Value>) -> Value {
     let first = shop.ask(make()).await.is(status);
     assert_eq!(first.header("idempotent-replayed"), None);
@@ -20,7 +20,7 @@ async fn twice(shop: &Shop, status: u16, make: impl Fn() -> Asking, other: Optio
 }
 
 #[tokio::test(start_paused = true)]
-async fn every_change_can_be_asked_for_again_later() {
+async fn every_change_is_replayed_later() {
     let shop = Shop::open().await;
     let msisdn = local(1).to_string();
     let open = json!({"msisdn": msisdn, "kind": "virtual", "payment_password": RIGHT});
@@ -79,7 +79,7 @@ async fn every_change_can_be_asked_for_again_later() {
     let change = json!({"payment_password": RIGHT, "daily_limit": "2000.00"});
     twice(&shop, 200, || Asking::change("PATCH", format!("/v1/accounts/{account}"), "change", &change), None).await;
 
-    // The world has moved on since; what was said first is said again.
+    // The state has changed since, but the first responses are replayed.
     for (make, told) in [(make_open(), opened), (make_buy(), bought), (make_refund(), refunded)] {
         assert_eq!(shop.ask(make).await.bytes, told.bytes);
     }
@@ -88,7 +88,7 @@ async fn every_change_can_be_asked_for_again_later() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_catalogue_and_the_rules_can_be_asked_for_again_too() {
+async fn product_and_policy_changes_are_replayed() {
     let shop = Shop::open().await;
     let admit = json!({"name": "sp", "notice_url": "http://127.0.0.1:9/"});
     let sp = twice(
@@ -119,7 +119,7 @@ async fn the_catalogue_and_the_rules_can_be_asked_for_again_too() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn white_space_order_and_the_password_do_not_make_another_request() {
+async fn white_space_field_order_and_password_do_not_change_the_request() {
     let shop = Shop::open().await;
     let account = shop.account(1, 0).await;
     let path = format!("/v1/accounts/{account}/top-ups");
@@ -132,12 +132,12 @@ async fn white_space_order_and_the_password_do_not_make_another_request() {
         Asking::post(format!("/v1/accounts/{account}/freeze"), "f", &json!({"payment_password": digits}))
     };
     let first = shop.ask(freeze(RIGHT)).await.is(200);
-    // The digest of a six-digit secret is not kept, so a repetition with another one is a repetition.
+    // No digest of a six-digit secret is stored, so a request with another one counts as a repetition.
     assert_eq!(shop.ask(freeze("555555")).await.is(200).bytes, first.bytes);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_refusal_is_the_first_answer_as_well() {
+async fn refusal_is_replayed() {
     let shop = Shop::open().await;
     shop.account(1, 0).await;
     let product = shop.product(Scope::Local).await;
@@ -156,7 +156,7 @@ async fn a_refusal_is_the_first_answer_as_well() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_same_id_on_another_resource_is_another_request() {
+async fn same_key_on_another_resource_is_another_request() {
     let shop = Shop::open().await;
     let account = shop.account(1, 0).await;
     let body = json!({"payment_password": RIGHT});

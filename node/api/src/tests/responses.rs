@@ -1,4 +1,4 @@
-//! The successful answer of each route.
+//! The successful response of each route.
 
 use mpss_test_province::visitor;
 
@@ -20,7 +20,7 @@ fn index(told: &Told) -> u64 {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_account_lives_from_opening_to_closing() {
+async fn account_life_cycle_from_opening_to_closing() {
     let shop = Shop::open().await;
     let msisdn = local(1).to_string();
     let mut open = json!({
@@ -96,7 +96,7 @@ async fn an_account_lives_from_opening_to_closing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_product_goes_from_upload_to_sale_and_back() {
+async fn product_life_cycle_from_upload_to_withdrawal() {
     let shop = Shop::open().await;
     let admit = json!({"name": "珠江彩票", "notice_url": "http://127.0.0.1:9/notices"});
     let told = shop.post("/v1/sps", "admit", admit).await.is(201);
@@ -177,7 +177,7 @@ async fn lists_are_paged_without_gap_or_repetition() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_order_is_bought_delivered_refunded_and_told() {
+async fn order_is_placed_delivered_refunded_and_listed() {
     let shop = Shop::open().await;
     let account = shop.account(1, 100).await;
     let product = shop.product(Scope::Local).await;
@@ -239,7 +239,7 @@ async fn an_order_is_bought_delivered_refunded_and_told() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_order_is_reversed_whole() {
+async fn order_is_reversed_in_full() {
     let shop = Shop::open().await;
     let account = shop.account(1, 10).await;
     let product = shop.product(Scope::Local).await;
@@ -260,7 +260,7 @@ async fn an_order_is_reversed_whole() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_question_that_waits_is_answered_when_the_order_ends() {
+async fn waiting_read_returns_when_order_is_final() {
     let shop = Shop::open().await;
     shop.account(1, 10).await;
     let product = shop.product(Scope::Local).await;
@@ -272,7 +272,7 @@ async fn a_question_that_waits_is_answered_when_the_order_ends() {
     assert!(now.json()["resolves_by"].is_string(), "an open order shows its clock");
     let waiting = shop.ask(Asking::get(path.clone()).header("prefer", "wait=30"));
     let deliver = async {
-        // The question is under way before the answer it waits for exists: it is polled first.
+        // The read is polled first, so it is waiting before the order becomes final.
         shop.post(&format!("{path}/delivery"), "deliver", json!({"result": "accepted"})).await.is(200)
     };
     let (waited, _) = tokio::join!(biased; waiting, deliver);
@@ -285,7 +285,7 @@ async fn a_question_that_waits_is_answered_when_the_order_ends() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn money_goes_from_phone_to_phone() {
+async fn transfer_moves_money_between_subscribers() {
     let shop = Shop::open().await;
     let payer = shop.account(1, 10).await;
     let payee = shop.account(2, 0).await;
@@ -309,7 +309,7 @@ async fn money_goes_from_phone_to_phone() {
             (&json!("transfer"), &json!(amount), &json!(id))
         );
     }
-    // Of another province: debited here, credited there by the driver.
+    // A payee of another province: debited here, and credited there by the driver.
     let abroad = json!({
         "payer_msisdn": local(1).to_string(), "payee_msisdn": visitor(1).to_string(), "amount": "1.00",
         "payment_password": RIGHT,
@@ -319,7 +319,7 @@ async fn money_goes_from_phone_to_phone() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_statement_is_paged_back_without_gap_and_bounded_by_time() {
+async fn statement_is_paged_backwards_without_gap_and_filtered_by_time() {
     let shop = Shop::open().await;
     let account = shop.account(1, 0).await;
     for n in 1..=7 {
@@ -352,7 +352,7 @@ async fn a_statement_is_paged_back_without_gap_and_bounded_by_time() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn rules_that_are_data_are_shown_and_replaced() {
+async fn policies_are_read_and_replaced() {
     let shop = Shop::open().await;
     let mut policy = shop.get("/v1/policy").await.is(200).json();
     assert_eq!(policy["ceilings"]["virtual"]["basic"]["per_payment"], "1000.00");
@@ -393,7 +393,7 @@ async fn rules_that_are_data_are_shown_and_replaced() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_node_tells_how_it_is() {
+async fn node_reports_its_status() {
     let shop = Shop::open().await;
     assert_eq!(shop.get("/healthz").await.is(200).json(), json!({"status": "ok", "role": "leader"}));
     assert_eq!(shop.get("/readyz").await.is(200).json(), json!({"status": "ready", "role": "leader"}));
@@ -418,7 +418,7 @@ async fn the_node_tells_how_it_is() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_group_is_changed_by_naming_what_is_wanted() {
+async fn membership_is_changed_by_naming_the_target_members() {
     let shop = Shop::open().await;
     let members = "/v1/cluster/members";
     // The group of one already has exactly this voter.

@@ -1,4 +1,4 @@
-//! Goods that are sent, through the public API: to somebody, on their way, there.
+//! Shipped products through the public API: recipient, shipment and receipt.
 
 use super::*;
 
@@ -11,7 +11,7 @@ fn buying(last: u64, product: &str) -> Value {
 }
 
 impl Shop {
-    /// A product that is sent to whoever buys it, of 30 yuan.
+    /// Publishes a `shopping` product for 30 yuan.
     async fn mall(&self) -> String {
         let sp =
             self.post("/v1/sps", "mall", json!({"name": "mall", "notice_url": "http://mall"})).await.is(201).json();
@@ -32,7 +32,7 @@ impl Shop {
 }
 
 #[tokio::test(start_paused = true)]
-async fn goods_are_sent_to_somebody_and_are_there() {
+async fn product_is_shipped_and_received() {
     let shop = Shop::open().await;
     shop.account(1, 100).await;
     let product = shop.mall().await;
@@ -43,7 +43,7 @@ async fn goods_are_sent_to_somebody_and_are_there() {
     shop.post("/v1/orders", "buy", other).await.problem(422, "duplicate_request");
     let again = shop.post("/v1/orders", "buy", buying(1, &product)).await.is(201);
     assert_eq!(again.bytes, first.bytes);
-    // Nobody who looks at an order is shown where somebody lives.
+    // An order response never contains the delivery address.
     let id = first.json()["order_id"].as_str().unwrap().to_owned();
     let path = format!("/v1/orders/{id}");
     let shown = shop.get(&path).await.is(200);
@@ -73,7 +73,7 @@ async fn goods_are_sent_to_somebody_and_are_there() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_recipient_is_whole_or_refused_by_its_field() {
+async fn incomplete_recipient_names_the_field() {
     let shop = Shop::open().await;
     shop.account(1, 100).await;
     let product = shop.mall().await;

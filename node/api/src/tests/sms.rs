@@ -1,4 +1,4 @@
-//! Inbound SMS brought by the SMS centre, and delivery status of texts.
+//! Inbound SMS from the SMSC, and delivery status of outbound SMS.
 
 use mpss_domain::command;
 use mpss_domain::sms::receipt::{Receipt, ReceiptFate};
@@ -10,7 +10,7 @@ use super::*;
 const KEY: [u8; 32] = [0x6d; 32];
 const PATH: &str = "/v1/sms/words";
 
-/// A shop whose SMS centre may bring what subscribers send.
+/// Starts a province that accepts inbound SMS.
 async fn shop() -> Shop {
     let mut trial = Trial::start().await;
     let mut settings = mpss_config::Settings::clone(&trial.context.settings);
@@ -34,7 +34,7 @@ impl Shop {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_centre_brings_the_words_and_their_sender_asks_for_what_follows() {
+async fn sender_of_inbound_sms_is_the_actor_of_its_effects() {
     let shop = shop().await;
     let words = format!("KT {RIGHT}");
     let (told, proposals) = proposals(shop.says("k1", 1, &words)).await;
@@ -44,7 +44,7 @@ async fn the_centre_brings_the_words_and_their_sender_asks_for_what_follows() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_centre_brings_what_subscribers_send_and_signs_it() {
+async fn inbound_sms_needs_smsc_signature() {
     let shop = shop().await;
     let body = json!({"from": local(1).to_string(), "text": format!("KT {RIGHT}")});
     for asking in [Asking::post(PATH, "k1", &body), shop.words("k2", &body, &[7; 32])] {
@@ -54,7 +54,7 @@ async fn the_centre_brings_what_subscribers_send_and_signs_it() {
     let told = shop.says("k3", 1, &format!("KT {RIGHT}")).await.is(200);
     assert_eq!(told.json()["status"], "heard");
     assert!(shop.trial.context.replica.read(|state| state.subscriber(local(1)).is_some()));
-    // The same words under another key are the same message.
+    // The same message under another key is a duplicate.
     let again = shop.says("k4", 1, &format!("KT {RIGHT}")).await.is(200);
     assert_eq!(again.header("idempotent-replayed"), Some("true"));
     let listed = shop.get(&format!("/v1/texts?msisdn={}", local(1))).await.is(200).json();
@@ -66,7 +66,7 @@ async fn the_centre_brings_what_subscribers_send_and_signs_it() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_audit_shows_what_became_of_each_text() {
+async fn delivery_status_of_each_sms_is_listed() {
     let shop = shop().await;
     for last in 1..=3 {
         shop.trial.open(local(last), Money::ZERO).await;

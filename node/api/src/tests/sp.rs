@@ -1,4 +1,4 @@
-//! The doors of SPs: keys that the operator sets, signed requests, an SP's own orders, and what it reads by number.
+//! The SP API: keys that the operator sets, signed requests, an SP's own orders, and its event feed.
 
 use axum::http::HeaderValue;
 use mpss_domain::Scope;
@@ -8,7 +8,7 @@ use mpss_secrets::message_signature::{CONTENT_DIGEST, Message, SignKey, Signatur
 use super::*;
 
 const HOST: &str = "node-1.example:8080";
-/// What an SP must never be shown again, nor a disk hold.
+/// A secret that must appear in no response and in no file.
 const SECRET: &str = "7365637265742d6f662d74776f2d70617274696573";
 
 /// An SP with a product, and the key it signs with.
@@ -23,7 +23,7 @@ fn private(algorithm: SpKeyAlgorithm, byte: u8) -> SignKey {
     SignKey::new(algorithm, &bytes).unwrap()
 }
 
-/// The body of a request that sets this key.
+/// Returns the body of a request that sets this key.
 fn setting(id: &str, key: &SignKey) -> Value {
     let check = key.check_key();
     let mut body = json!({"key_id": id, "algorithm": check.algorithm().name()});
@@ -57,7 +57,7 @@ impl Shop {
         Partner { signer: Signer { key_id: format!("{sp}/k1"), key }, sp, product }
     }
 
-    /// Asks signed, now.
+    /// Sends a request signed at the current time.
     pub(super) async fn as_sp(&self, partner: &Partner, asking: Asking) -> Told {
         self.ask(self.sign(&partner.signer, asking)).await
     }
@@ -111,7 +111,7 @@ fn kinds(events: &Value) -> Vec<(u64, String)> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn keys_are_set_listed_and_ended_and_no_secret_is_shown_or_kept() {
+async fn keys_are_set_listed_and_revoked_and_no_secret_is_shown_or_stored() {
     let shop = Shop::open_newest().await;
     let partner = shop.partner(SpKeyAlgorithm::HmacSha256, 1).await;
     let sp = &partner.sp;
@@ -130,7 +130,7 @@ async fn keys_are_set_listed_and_ended_and_no_secret_is_shown_or_kept() {
     assert_eq!(json!(shown), json!([["isag", "good"], ["k1", "good"], ["k2", "good"], ["k3", "good"]]));
     assert_eq!(body["keys"][2]["public_key"], setting("k2", &ed25519)["public_key"]);
 
-    // The same again is the same; with other content it is not.
+    // A repetition is replayed; different content is refused.
     let again = shop.set_key(sp, "k2", &ed25519).await.is(201);
     assert_eq!(again.header("idempotent-replayed"), Some("true"));
     for (body, code, field) in [
@@ -166,7 +166,7 @@ async fn keys_are_set_listed_and_ended_and_no_secret_is_shown_or_kept() {
     assert_eq!(shop.get(&path).await.is(200).json()["keys"][1]["status"], "ended");
     shop.get("/v1/sps/S20260101120000000-44-00001/keys").await.problem(404, "sp_not_found");
 
-    // A node without the vault's key keeps no secret.
+    // A node without the vault key cannot store a secret.
     let closed = shop.beside(|context| context.pins = None);
     let asking =
         Asking::post(path.clone(), "closed", &json!({"key_id": "k7", "algorithm": "hmac-sha256", "secret": SECRET}));
@@ -180,7 +180,7 @@ async fn keys_are_set_listed_and_ended_and_no_secret_is_shown_or_kept() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_sp_acts_on_its_own_orders_with_whatever_it_signs() {
+async fn sp_acts_on_its_own_orders_with_every_algorithm() {
     let shop = Shop::open_newest().await;
     shop.account(1, 100).await;
     let other = shop.partner(SpKeyAlgorithm::Ed25519, 77).await;
@@ -210,7 +210,7 @@ async fn an_sp_acts_on_its_own_orders_with_whatever_it_signs() {
         let reversal = || Asking::post(path(&second, "/reversal"), "reverse", &json!({"reason": "sold out"}));
         assert_eq!(shop.as_sp(&partner, reversal()).await.is(200).json()["status"], "reversed");
 
-        // What became of a request is asked by its id; nothing is known of one that was never made.
+        // A request's outcome is queried by its key; an unused key is not found.
         let request = |id: &str| Asking::get(format!("/v1/sp/requests/{id}"));
         let known = shop.as_sp(&partner, request("refund")).await.is(200).json();
         assert_eq!(
@@ -222,7 +222,7 @@ async fn an_sp_acts_on_its_own_orders_with_whatever_it_signs() {
         shop.as_sp(&partner, request("never")).await.problem(404, "request_not_found");
         shop.as_sp(&other, request("refund")).await.problem(404, "request_not_found");
 
-        // Another SP's order is not there, whatever is asked about it.
+        // Another SP's order is not found by any endpoint.
         for asking in [
             Asking::get(path(&first, "")),
             Asking::post(path(&first, "/refunds"), "theirs", &json!({"amount": "0.10", "reason": "mine"})),
@@ -233,13 +233,13 @@ async fn an_sp_acts_on_its_own_orders_with_whatever_it_signs() {
             shop.as_sp(&other, asking).await.problem(404, "order_not_found");
         }
         assert_eq!(shop.events(&other, "").await["last_number"], 0);
-        // Their request ids are their own: this one was used by each of the three.
+        // Idempotency keys are per SP: all three have used this one.
         assert!(place == 0 || shop.as_sp(&partner, reversal()).await.header("idempotent-replayed").is_some());
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn whatever_is_wrong_with_a_signature_is_named_and_nothing_happens() {
+async fn each_signature_error_is_named_and_has_no_effect() {
     let shop = Shop::open_newest().await;
     shop.account(1, 100).await;
     let partner = shop.partner(SpKeyAlgorithm::Ed25519, 5).await;
@@ -287,17 +287,17 @@ async fn whatever_is_wrong_with_a_signature_is_named_and_nothing_happens() {
     }
     assert_eq!(shop.trial.commands(), before, "nothing happened");
 
-    // A signature is good once; the same request is good again under a new one.
+    // A signature is valid once; the request can be repeated with a new one.
     let signed = good();
     shop.ask(signed.clone()).await.is(200);
     shop.ask(signed.clone()).await.problem(401, "signature_replayed");
-    // At another node it is the same request, and is answered the same.
+    // Another node recognizes the request and gives the same response.
     let beside = shop.beside(|_| {});
     let told = ask(&beside, signed.clone()).await.is(200);
     assert_eq!(told.header("idempotent-replayed"), Some("true"));
     ask(&beside, signed).await.problem(401, "signature_replayed");
 
-    // A key in its time, one after the other, and none once it was ended.
+    // Each key is valid only in its period, and not after revocation.
     let mut later = setting("k5", &private(SpKeyAlgorithm::Ed25519, 8));
     later["good_from"] = json!("2199-01-01T00:00:00+08:00");
     shop.post(&format!("/v1/sps/{}/keys", partner.sp), "later", later).await.is(201);
@@ -313,7 +313,7 @@ async fn whatever_is_wrong_with_a_signature_is_named_and_nothing_happens() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_concerns_an_sp_is_read_on_from_any_number() {
+async fn sp_events_are_read_from_any_number() {
     let shop = Shop::open_newest().await;
     shop.account(1, 100).await;
     let partner = shop.partner(SpKeyAlgorithm::HmacSha256, 1).await;
@@ -335,7 +335,7 @@ async fn what_concerns_an_sp_is_read_on_from_any_number() {
     assert_eq!((&all["events"][2]["amount"], &all["events"][2]["order_id"]), (&json!("0.40"), &json!(order)));
     let cancelled = &all["events"][4];
     assert_eq!((&cancelled["reason"], &cancelled["was_delivered"]), (&json!("requested"), &json!(false)));
-    // In pieces, and from an old number once more: the same.
+    // Reading in pages, or again from an old number, gives the same events.
     for after in 0..=6 {
         let rest = shop.events(&partner, &format!("?after={after}&limit=2")).await;
         assert_eq!(kinds(&rest), numbered[after..(after + 2).min(6)], "{after}");
@@ -346,7 +346,7 @@ async fn what_concerns_an_sp_is_read_on_from_any_number() {
         shop.as_sp(&partner, Asking::get(format!("/v1/sp/events{query}"))).await.problem(400, "out_of_range");
     }
 
-    // Who waits hears of the next at once.
+    // A waiting request receives the next event at once.
     let waiting = Asking::get("/v1/sp/events?after=6").header("prefer", "wait=30");
     let waiting = shop.as_sp(&partner, waiting);
     let buying = async {
@@ -359,11 +359,11 @@ async fn what_concerns_an_sp_is_read_on_from_any_number() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_sp_reads_everything_that_is_decided() {
+async fn sp_events_include_every_committed_change() {
     let shop = Shop::open_newest().await;
     shop.account(1, 1_000).await;
     let partner = shop.partner(SpKeyAlgorithm::HmacSha256, 1).await;
-    // What was bought a moment ago has yet to reach the read side.
+    // The latest purchases have not reached the journal store yet.
     for orders in (0..120).step_by(4) {
         let keys: Vec<String> = (orders..orders + 4).map(|order| format!("o{order}")).collect();
         futures::future::join_all(keys.iter().map(|key| shop.bought(&partner, key))).await;
@@ -373,7 +373,7 @@ async fn an_sp_reads_everything_that_is_decided() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_sp_gives_prizes_for_bets_of_its_own() {
+async fn sp_awards_prizes_only_for_its_own_bets() {
     let shop = Shop::open_newest().await;
     shop.account(1, 10).await;
     let (partner, other) =
@@ -405,7 +405,7 @@ async fn an_sp_gives_prizes_for_bets_of_its_own() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_sp_that_asks_without_end_is_told_to_slow_down() {
+async fn sp_over_its_rate_limit_gets_429() {
     let trial = Trial::start_with(|settings| settings.sp.requests_per_second = 1).await;
     let shop = Shop::open_over(trial, |_| {});
     let partner = shop.partner(SpKeyAlgorithm::Ed25519, 1).await;
@@ -420,7 +420,7 @@ async fn an_sp_that_asks_without_end_is_told_to_slow_down() {
     };
     refused.problem(429, "too_many_requests");
     assert!(taken >= 2, "a burst of two seconds' requests passes");
-    // Who only says that it is this SP uses up nothing of what the SP may ask.
+    // Unauthenticated requests in this SP's name do not count against its limit.
     let forger = Signer { key_id: partner.signer.key_id.clone(), key: private(SpKeyAlgorithm::Ed25519, 9) };
     for _ in 0..20 {
         let told = shop.ask(shop.sign(&forger, Asking::get("/v1/sp/events"))).await;
@@ -430,7 +430,7 @@ async fn an_sp_that_asks_without_end_is_told_to_slow_down() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_platforms_own_keys_are_shown_without_what_is_secret() {
+async fn platform_keys_are_listed_without_secrets() {
     let shop = Shop::open_newest().await;
     assert_eq!(shop.get("/v1/keys").await.is(200).json(), json!({"keys": []}));
     let trial = Trial::start_with(|settings| {
@@ -449,7 +449,7 @@ async fn the_platforms_own_keys_are_shown_without_what_is_secret() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_an_sp_begins_waits_for_the_subscribers_word_and_its_end_is_told() {
+async fn sp_charge_waits_for_confirmation_and_its_result_is_an_event() {
     let shop = Shop::open_newest().await;
     shop.account(1, 100).await;
     let (partner, other) =
@@ -474,7 +474,7 @@ async fn what_an_sp_begins_waits_for_the_subscribers_word_and_its_end_is_told() 
     let shown = shop.as_sp(&partner, Asking::get(asked.header("location").unwrap())).await.is(200).json();
     assert_eq!(shown["status"], "delivering");
 
-    // Set aside first, then charged in part.
+    // Reserved first, then partly charged.
     let first = shop.as_sp(&partner, charge(&partner.product, "c2", true)).await.is(201);
     let asked = first.json();
     let reserved = asked["order_id"].as_str().unwrap().to_owned();
@@ -491,7 +491,7 @@ async fn what_an_sp_begins_waits_for_the_subscribers_word_and_its_end_is_told() 
     let asked = shop.as_sp(&partner, charge(&partner.product, "c3", false)).await.is(201).json();
     let code = shop.code_sent();
     shop.post("/v1/confirmations", "no", confirmations::word(1, &code, "refuse")).await.is(201);
-    // Asked from behind the third, it is waited for: the read side is fed a moment after the log.
+    // Wait for the event after the third, because the journal store lags the log.
     let waited = Asking::get("/v1/sp/events?after=3").header("prefer", "wait=20");
     shop.as_sp(&partner, waited).await.is(200);
     let events = shop.events(&partner, "").await;
@@ -503,7 +503,7 @@ async fn what_an_sp_begins_waits_for_the_subscribers_word_and_its_end_is_told() 
     );
 }
 
-/// What a file of goods came to: what was taken, and line, code and field of what was refused.
+/// Returns the imported lines of a product file, and the line number, code and field of each refusal.
 fn of_file(told: &Told) -> (Vec<u64>, Vec<(u64, String, String)>) {
     assert_eq!(told.status, 200, "{}", String::from_utf8_lossy(&told.bytes));
     let text = String::from_utf8(told.bytes.to_vec()).unwrap();
@@ -517,7 +517,7 @@ fn of_file(told: &Told) -> (Vec<u64>, Vec<(u64, String, String)>) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_sp_uploads_its_own_goods_and_nobody_elses() {
+async fn sp_uploads_only_its_own_products() {
     let shop = Shop::open_newest().await;
     let partner = shop.partner(SpKeyAlgorithm::Ed25519, 1).await;
     let stranger = shop.partner(SpKeyAlgorithm::Ed25519, 2).await;
@@ -561,7 +561,7 @@ async fn an_sp_uploads_its_own_goods_and_nobody_elses() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_sp_sends_its_own_file_of_a_day_and_nobody_elses() {
+async fn sp_uploads_only_its_own_reconciliation_file() {
     let shop = Shop::open_newest().await;
     let (own, other) = (shop.partner(SpKeyAlgorithm::Ed25519, 1).await, shop.partner(SpKeyAlgorithm::Ed25519, 2).await);
     let day = shop.trial.context.replica.read(mpss_domain::State::open_day);

@@ -1,8 +1,8 @@
-//! SPs that come with documents.
+//! Admission of SPs by application.
 
 use super::*;
 
-/// No part of it stands in anything else.
+/// An account number of which no part occurs in other data.
 const ACCOUNT: &str = "4402739160058812";
 
 fn application() -> Value {
@@ -17,7 +17,7 @@ fn application() -> Value {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_sp_is_admitted_by_somebody_else_and_its_account_is_seen_by_nobody() {
+async fn sp_is_admitted_by_a_checker_and_its_account_number_stays_hidden() {
     let shop = Shop::open().await;
     let asked = shop.post("/v1/sp-applications", "ask", application()).await.is(201);
     let again = shop.post("/v1/sp-applications", "ask", application()).await.is(201);
@@ -65,14 +65,14 @@ async fn an_sp_is_admitted_by_somebody_else_and_its_account_is_seen_by_nobody() 
     let shown = shop.get(&format!("/v1/sps/{sp}")).await.is(200).json();
     assert_eq!((&shown["risk_grade"], &shown["status"]), (&json!("b"), &json!("active")));
 
-    // The grade bounds the price as the rules say.
+    // The risk grade limits the price according to the policy.
     let rules = json!({"version": 1, "price_max_b": "10.00", "price_max_c": "1.00"});
     shop.ask(Asking::change("PUT", "/v1/sp-admission-policy", "rules", &rules)).await.is(200);
     assert_eq!(shop.get("/v1/sp-admission-policy").await.is(200).json(), rules);
     let product = json!({"sp_id": sp, "title": "a", "application": "lottery", "scope": "local", "price": "10.01"});
     shop.post("/v1/products", "dear", product).await.problem(422, "price_above_grade");
 
-    // What is due, and what comes in its place.
+    // An expiring document, and its replacement.
     assert_eq!(shop.get("/v1/sp-documents").await.is(200).json()["documents"], json!([]));
     let document = json!({"kind": "agreement", "number": "C-1", "file": "c.pdf", "valid_until": "2098-01-31"});
     let renew = async |key: &str, until: &str| {
@@ -91,7 +91,7 @@ async fn an_sp_is_admitted_by_somebody_else_and_its_account_is_seen_by_nobody() 
     assert_eq!(listed["applications"].as_array().unwrap().len(), 1);
     shop.get("/v1/sp-applications/L20260101120000000-44-00001").await.problem(404, "sp_application_not_found");
 
-    // Sealed for its SP, and nowhere in the clear.
+    // It is encrypted for its SP and stored nowhere in plaintext.
     let safe = shop.trial.context.pins.clone().unwrap();
     let sealed =
         shop.trial.context.replica.read(|state| state.sp_applications().next().unwrap().account.number.clone());

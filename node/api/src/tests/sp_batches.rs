@@ -10,7 +10,7 @@ fn charge(last: u64, product: &str) -> Value {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_sp_charges_for_its_own_products_under_its_own_ids() {
+async fn sp_charges_for_its_own_products_under_its_own_keys() {
     let shop = Shop::open_newest().await;
     shop.account(1, 10).await;
     let (partner, other) =
@@ -33,7 +33,7 @@ async fn an_sp_charges_for_its_own_products_under_its_own_ids() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_bet_is_awarded_once_however_often_a_batch_names_it() {
+async fn bet_repeated_in_a_batch_is_awarded_once() {
     let shop = Shop::open_newest().await;
     shop.account(1, 10).await;
     let partner = shop.partner(SpKeyAlgorithm::Ed25519, 1).await;
@@ -51,7 +51,7 @@ async fn a_bet_is_awarded_once_however_often_a_batch_names_it() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn each_line_counts_against_the_sps_rate() {
+async fn each_line_counts_against_sp_rate_limit() {
     let shop = Shop::open_over(Trial::start_with(|settings| settings.sp.requests_per_second = 1).await, |_| {});
     let partner = shop.partner(SpKeyAlgorithm::Ed25519, 1).await;
     let lines = batch((0..200).map(|last| (format!("k{last}"), charge(last, &partner.product))));

@@ -5,7 +5,7 @@ use mpss_secrets::ticket_signer::TicketSigner;
 use super::*;
 
 impl Shop {
-    /// A concert on sale for two yuan, and an order of `quantity` tickets that is delivered.
+    /// Publishes a concert for two yuan and returns a delivered order of `quantity` tickets.
     async fn tickets(&self, quantity: u32) -> String {
         let sp = json!({"name": "hall", "notice_url": "http://127.0.0.1:9/"});
         let sp = self.post("/v1/sps", "hall-sp", sp).await.is(201).json();
@@ -39,7 +39,7 @@ impl Shop {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_ticket_lets_one_in_once() {
+async fn ticket_admits_once() {
     let shop = Shop::open().await;
     shop.account(1, 10).await;
     let order = shop.tickets(3).await;
@@ -50,7 +50,7 @@ async fn a_ticket_lets_one_in_once() {
     let first = shop.gate("gate-1", &tickets[0]["code"]).await.is(200);
     let body = first.json();
     assert_eq!((&body["order_id"], &body["place"], &body["title"]), (&json!(order), &json!(1), &json!("concert")));
-    // The gate did not hear it and asks again; another gate sees the same ticket, typed by hand.
+    // The gate lost the response and retries; another gate receives the same ticket, typed by hand.
     let again = shop.gate("gate-1", &tickets[0]["code"]).await.is(200);
     assert_eq!((again.header("idempotent-replayed"), &again.bytes), (Some("true"), &first.bytes));
     let typed = json!(tickets[0]["code"].as_str().unwrap().to_lowercase().replace('-', " "));
@@ -60,7 +60,7 @@ async fn a_ticket_lets_one_in_once() {
     let now = shop.shown(&order).await;
     assert_eq!((&now[0]["status"], &now[0]["checked_at"]), (&json!("checked"), &body["checked_at"]));
 
-    // What is unused can be given back, and is void from then on.
+    // An unused ticket can be refunded, and is then void.
     let refund = |amount: &str| json!({"amount": amount, "reason": "it rains"});
     let refunds = format!("/v1/orders/{order}/refunds");
     shop.post(&refunds, "all", refund("6.00")).await.problem(422, "ticket_used");
@@ -75,7 +75,7 @@ async fn a_ticket_lets_one_in_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_we_did_not_sign_lets_nobody_in() {
+async fn forged_ticket_is_refused() {
     let shop = Shop::open().await;
     shop.account(1, 10).await;
     let order = shop.tickets(1).await;
@@ -86,7 +86,7 @@ async fn what_we_did_not_sign_lets_nobody_in() {
         shop.gate(key, &json!(code)).await.problem(422, "ticket_not_found");
     }
     assert_eq!(shop.gate("f6", &json!(7)).await.problem(400, "wrong_type").as_deref(), Some("code"));
-    // A code of another province is for that province to judge.
+    // A code of another province is verified by that province.
     let order_id = format!("{}51{}", &order[..19], &order[21..]).parse().unwrap();
     let theirs =
         TicketSigner::new(&[9; 32]).sign(mpss_domain::fulfilment::tickets::TicketId { order: order_id, place: 1 });
@@ -104,6 +104,6 @@ async fn what_we_did_not_sign_lets_nobody_in() {
     ask(&closed, check.clone()).await.problem(422, "tickets_closed");
     let other = shop.beside(|context| context.tickets = Some(TicketSigner::new(&[1; 32])));
     ask(&other, check.clone()).await.problem(422, "ticket_not_found");
-    // Neither used it up.
+    // Neither attempt used the ticket.
     ask(&shop.router, check).await.is(200);
 }

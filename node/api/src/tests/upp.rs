@@ -1,5 +1,5 @@
-//! The UPP's door: the simulated UPP asks over a socket, signed; the phone bill's payments are driven, and their ends
-//! told.
+//! The UPP API. The simulated UPP sends signed requests over a socket, and is notified of the results of phone bill
+//! payments.
 
 use mpss_core::supervision::Tree;
 use mpss_domain::{AccountKind, Operator, Verb, command};
@@ -16,7 +16,7 @@ use super::*;
 
 const KEY: [u8; 32] = [7; 32];
 
-/// A shop with a UPP, an ISMP, and somebody who drives calls and tells the UPP.
+/// A province with a simulated UPP and ISMP, a call driver and the worker that notifies the UPP.
 struct Platform {
     shop: Shop,
     upp: UppSimulator,
@@ -51,7 +51,7 @@ impl Platform {
         Self { shop, upp, ismp, tester: reqwest::Client::new(), url, _end: end, _actors: actors }
     }
 
-    /// An account on the phone bill, beside the one of stored value.
+    /// Opens a phone bill account in addition to the stored-value account.
     async fn phone_bill(&self, last: u64) {
         let ask = mpss_core::home::OpenAccount {
             kind: AccountKind::Communication,
@@ -79,7 +79,7 @@ impl Platform {
         self.shop.get(&format!("/v1/accounts/{account}")).await.is(200).json()["balance"].as_str().unwrap().to_owned()
     }
 
-    /// What the UPP is owed by the books, in yuan.
+    /// Returns the amount that the ledger owes the UPP, in yuan.
     async fn owed(&self) -> Value {
         let books = self.shop.get("/v1/trial-balance").await.is(200).json();
         let lines = books["accounts"].as_array().unwrap();
@@ -87,7 +87,7 @@ impl Platform {
         line.map_or(Value::Null, |line| json!([line["debit"], line["credit"]]))
     }
 
-    /// Waits until what the UPP remembers of an order is so.
+    /// Waits until the UPP's record of an order satisfies `is`.
     async fn until(&self, number: &str, what: &str, is: impl Fn(&Remembered) -> bool) -> Remembered {
         let known = || self.upp.book.lock().order(number).cloned().filter(|known| is(known));
         eventually(what, || known().is_some()).await;
@@ -103,10 +103,10 @@ fn payment(last: u64, kind: &str, fen: i64) -> Value {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_order_is_paid_once_refunded_and_reversed_by_the_numbers_of_the_upp() {
+async fn upp_order_is_paid_once_refunded_and_reversed_by_its_number() {
     let here = Platform::open().await;
     let alice = here.shop.account(1, 100).await;
-    // Twice under one request id: byte by byte the same; then under another: what stands now.
+    // The same key gets the identical response; another key gets the current status.
     let errand = Errand { times: 2, ..Errand::once(payment(1, "virtual", 2_000)) };
     let paid = here.upp.run("N1", "payment", errand).await.unwrap();
     assert_eq!((paid.status, &paid.body["status"], &paid.body["amount_fen"]), (201, &json!("captured"), &json!(2_000)));
@@ -138,7 +138,7 @@ async fn an_order_is_paid_once_refunded_and_reversed_by_the_numbers_of_the_upp()
     assert_eq!((here.balance(&alice).await, here.owed().await), ("85.00".into(), json!(["15.00", "30.00"])));
     let shown = here.about("N2", "query", 1, json!({})).await;
     assert_eq!((shown.status, &shown.body["reversal_number"]), (200, &json!("V1")), "{shown:?}");
-    // Asked for with somebody else's number it is not there.
+    // With another subscriber's number it is not found.
     let elses = here.about("N2", "query", 2, json!({})).await;
     assert_eq!((elses.status, &elses.body["code"]), (404, &json!("upp_order_not_found")), "{elses:?}");
 }
@@ -153,18 +153,18 @@ async fn payment_after_its_reversal_is_refused() {
     assert!(reversed.body.get("order_id").is_none(), "{reversed:?}");
     let late = here.pay("N1", 1, "virtual", 2_000).await;
     assert_eq!((late.status, &late.body["code"]), (422, &json!("already_reversed")), "{late:?}");
-    // And the word of a delivery that should not have been is taken, and moves nothing.
+    // A confirmation of a delivery that should not have happened is accepted and moves no money.
     let confirmed = here.about("N1", "confirmation", 1, json!({})).await;
     assert_eq!((confirmed.status, &confirmed.body["status"]), (200, &json!("reversed")), "{confirmed:?}");
     assert_eq!((here.balance(&alice).await, here.owed().await), ("100.00".into(), Value::Null));
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_pending_ends_with_a_notice_that_comes_until_it_is_taken() {
+async fn pending_payment_ends_with_notification_retried_until_accepted() {
     let here = Platform::open().await;
     here.shop.account(1, 0).await;
     here.phone_bill(1).await;
-    // The first notice is lost, the second is taken and its answer lost: the third is the same again.
+    // The first notification is lost, and so is the response to the second. The third is identical.
     here.upp.temper.behave(Manner { next: vec![Trouble::Lost, Trouble::AnswerLost], ..Manner::default() });
     let pending = here.pay("N1", 1, "communication", 1_000).await;
     assert_eq!((pending.status, &pending.body["status"]), (202, &json!("pending")), "{pending:?}");
@@ -174,7 +174,7 @@ async fn what_is_pending_ends_with_a_notice_that_comes_until_it_is_taken() {
     assert_eq!(here.tester_sees().await["refused"], 0, "the same id tells the same");
     let shown = here.about("N1", "query", 1, json!({})).await;
     assert_eq!(shown.body["status"], "reserved", "{shown:?}");
-    // The confirmation has what is held taken.
+    // The confirmation captures the hold.
     let confirmed = here.about("N1", "confirmation", 1, json!({})).await;
     assert_eq!((confirmed.status, &confirmed.body["status"]), (200, &json!("captured")), "{confirmed:?}");
     let settled = |state: &mpss_domain::State| state.calls().all(|call| call.phase.is_final()).then_some(());
@@ -182,7 +182,7 @@ async fn what_is_pending_ends_with_a_notice_that_comes_until_it_is_taken() {
     assert_eq!(here.ismp.book.lock().line(local(1)).credit_fen, 99_000);
     here.shop.trial.until("the outbox is empty", told_everything).await;
 
-    // Refused by who has the money: told with the refusal's name, and answered so from then on.
+    // The ISMP declines: the notification and all later responses have its error code.
     let refused = Manner { next: vec![Trouble::Refused], refusal: "insufficient_funds".into(), ..Manner::default() };
     here.ismp.temper.behave(refused);
     assert_eq!(here.pay("N2", 1, "communication", 1_000).await.status, 202);
@@ -199,7 +199,7 @@ fn told_everything(state: &mpss_domain::State) -> Option<()> {
 }
 
 impl Platform {
-    /// The simulator's own view, as a tester gets it.
+    /// Returns the simulator's state, from its control API.
     async fn tester_sees(&self) -> Value {
         self.tester.get(format!("{}/simulator/upp", self.url)).send().await.unwrap().json().await.unwrap()
     }
@@ -211,20 +211,20 @@ impl Platform {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_simulated_upp_delivers_as_its_scenario_says() {
+async fn simulated_upp_follows_its_delivery_scenario() {
     let here = Platform::open().await;
     let alice = here.shop.account(1, 100).await;
     here.phone_bill(1).await;
     let delivery = |fulfilment, after_ms| serde_json::to_value(Delivery { fulfilment, after_ms }).unwrap();
     here.tester_sets("/simulator/upp/delivery", &delivery(Fulfilment::Confirmed, 1)).await;
-    // Asked by a tester over HTTP, sent twice; confirmed late and once.
+    // Triggered through the control API and sent twice; confirmed late and once.
     let errand = json!({"times": 2, "body": payment(1, "virtual", 2_000)});
     let path = format!("{}/simulator/upp/orders/N1/payment", here.url);
     let heard: Value = here.tester.post(path).json(&errand).send().await.unwrap().json().await.unwrap();
     assert_eq!(heard["status"], 201, "{heard}");
     let confirmed = here.until("N1", "the confirmation", |order| order.answers.len() == 3).await;
     assert_eq!((confirmed.answers[2].0.as_str(), confirmed.answers[2].1.status), ("confirmation", 200));
-    // Pending at first: it is delivered once the notice says that it is paid.
+    // Pending at first, and delivered once the notification reports the payment.
     assert_eq!(here.pay("N2", 1, "communication", 1_000).await.status, 202);
     let confirmed = here.until("N2", "the confirmation", |order| order.answers.len() == 2).await;
     assert_eq!(confirmed.answers[1].1.body["status"], "captured", "{confirmed:?}");
@@ -234,7 +234,7 @@ async fn the_simulated_upp_delivers_as_its_scenario_says() {
     let reversed = here.until("N3", "the reversal", |order| order.answers.len() == 2).await;
     assert_eq!(reversed.answers[1].1.body["status"], "reversed", "{reversed:?}");
     assert_eq!(here.balance(&alice).await, "80.00");
-    // One order alone is delivered otherwise, and only the notice about it is lost.
+    // One order has its own scenario, and only its notification is lost.
     let lost = json!({"next": ["lost"]});
     here.tester_sets("/simulator/upp/orders/N5/manner", &lost).await;
     let confirmed = Some(Delivery { fulfilment: Fulfilment::Confirmed, after_ms: 0 });
@@ -250,7 +250,7 @@ async fn the_simulated_upp_delivers_as_its_scenario_says() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn only_what_the_upp_has_signed_is_heard() {
+async fn unsigned_upp_request_is_rejected() {
     let here = Platform::open().await;
     here.shop.account(1, 100).await;
     let now = here.shop.trial.context.seams.clock.wall_ms();
@@ -287,14 +287,14 @@ async fn only_what_the_upp_has_signed_is_heard() {
     let without = here.shop.beside(|context| context.rails.upp_door_key = None);
     ask(&without, asking(sign(&KEY, now, target, &bytes))).await.problem(401, "bad_signature");
     here.shop.ask(asking(sign(&KEY, now, target, &bytes))).await.is(201);
-    // A notice that nobody has signed is not taken either.
+    // The simulator rejects an unsigned notification too.
     let forged = json!({"notice_id": "P1", "order_number": "N1", "status": "reversed"});
     let told = here.tester.post(format!("{}/upp/v1/notices", here.url)).json(&forged).send().await.unwrap();
     assert_eq!((told.status().as_u16(), &here.tester_sees().await["refused"]), (401, &json!(1)));
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_no_request_of_the_upp_is_refused_by_its_field() {
+async fn invalid_upp_request_names_the_field() {
     let here = Platform::open().await;
     here.shop.account(1, 100).await;
     let back = json!({"reversal_number": "V1", "reason": "r"});
@@ -329,7 +329,7 @@ async fn what_is_no_request_of_the_upp_is_refused_by_its_field() {
     assert_eq!((heard.status, &heard.body["code"]), (404, &json!("upp_order_not_found")), "{heard:?}");
     let kept = here.shop.trial.context.replica.read(|state| state.upp_orders().count());
     assert_eq!(kept, 0, "something was kept");
-    // Refused by a rule: kept with the number.
+    // A business refusal is stored under the order number.
     let poor = here.pay("N1", 1, "virtual", 10_001).await;
     assert_eq!((poor.status, &poor.body["code"]), (422, &json!("insufficient_funds")), "{poor:?}");
     let shown = here.about("N1", "query", 1, json!({})).await;
@@ -341,7 +341,7 @@ async fn what_is_no_request_of_the_upp_is_refused_by_its_field() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_belongs_to_another_province_is_passed_on_with_its_signature() {
+async fn upp_request_for_another_province_is_forwarded_with_its_signature() {
     let here = Platform::open().await;
     let headers = vec![("content-type", "application/json"), ("location", "/v1/upp/payments/N1")];
     here.shop.elsewhere.replies(super::Reply::Answers(202, headers, "{\"status\":\"pending\"}".into()));
@@ -371,11 +371,11 @@ async fn what_belongs_to_another_province_is_passed_on_with_its_signature() {
     }
 }
 
-/// The UPP keeps virtual accounts that are opened from now on: asked over a socket, signed.
+/// From now on the UPP holds the money of new virtual accounts. It is called over a socket, with signatures.
 #[tokio::test(start_paused = true)]
-async fn a_virtual_account_that_the_upp_keeps_is_opened_and_paid_from() {
+async fn virtual_account_held_by_upp_is_opened_and_pays() {
     let mut here = Platform::open().await;
-    // Opened before: it stays here.
+    // An account that was opened earlier stays here.
     let old = here.shop.account(2, 50).await;
     let mut settings = (*here.shop.trial.context.settings).clone();
     settings.upp.virtual_accounts = "upp".into();
@@ -397,7 +397,7 @@ async fn a_virtual_account_that_the_upp_keeps_is_opened_and_paid_from() {
     told.problem(422, "account_kind_unsupported");
     here.upp.accounts.temper.behave(Manner { next: vec![Trouble::AnswerLost], ..Manner::default() });
     let product = here.shop.product(Scope::Local).await;
-    // A purchase is reserved there, whose first answer is lost, and captured once it is delivered.
+    // A purchase is reserved at the UPP, whose first response is lost, and captured on delivery.
     let order = here.shop.post("/v1/orders", "b-1", purchase(1, &product)).await.is(201).json();
     let path = format!("/v1/orders/{}", order["order_id"].as_str().unwrap());
     let done = here.shop.ask(Asking::get(path).header("prefer", "wait=20")).await.is(200).json();
@@ -409,7 +409,7 @@ async fn a_virtual_account_that_the_upp_keeps_is_opened_and_paid_from() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_order_from_before_the_payer_went_to_another_operator_is_at_home() {
+async fn order_from_before_porting_out_stays_at_home_province() {
     let here = Platform::open().await;
     let alice = here.shop.account(1, 100).await;
     let paid = here.pay("N1", 1, "virtual", 2_000).await;
@@ -422,14 +422,14 @@ async fn an_order_from_before_the_payer_went_to_another_operator_is_at_home() {
         });
         assert_eq!(here.shop.trial.propose(verb).await.outcome, mpss_domain::Outcome::Done);
     }
-    // Whoever has not heard of it asks again, and is told; what is new is refused.
+    // A retry of the earlier order gets its result; a new order is refused.
     let again = here.pay("N1", 1, "virtual", 2_000).await;
     assert_eq!((again.status, &again.body["payment_id"]), (201, &paid.body["payment_id"]), "{again:?}");
     let new = here.pay("N2", 1, "virtual", 2_000).await;
     assert_eq!((new.status, &new.body["code"]), (422, &json!("foreign_operator")), "{new:?}");
     let back = here.about("N1", "reversal", 1, json!({"reversal_number": "V1", "reason": "r"})).await;
     assert_eq!((back.status, here.balance(&alice).await), (200, "100.00".to_owned()), "{back:?}");
-    // And of another home it is asked there.
+    // For another home province the request is forwarded.
     here.shop.elsewhere.replies(Reply::Answers(201, vec![], json!({"order_id": "O1"}).to_string()));
     let mut body = payment(1, "virtual", 2_000);
     body["msisdn"] = json!(visitor(1).to_string());
@@ -438,9 +438,9 @@ async fn an_order_from_before_the_payer_went_to_another_operator_is_at_home() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_order_from_before_the_payer_moved_is_with_the_home_of_then() {
+async fn order_from_before_a_move_stays_at_former_home_province() {
     let here = Platform::open().await;
-    // Numbers of 51 come to be ours.
+    // Numbers of 51 move to this province.
     let ranges = vec![range(local(0).prefix(), 44), range(visitor(0).prefix(), 44)];
     here.shop.trial.install_plan(9, ranges).await;
     let alice = here.shop.trial.open(visitor(1), Money::yuan(100)).await.to_string();
@@ -461,7 +461,7 @@ async fn an_order_from_before_the_payer_moved_is_with_the_home_of_then() {
     });
     let back = json!({"reversal_number": "V1", "reason": "no answer"});
 
-    // Paid there: whatever is asked about it is answered there, and nothing happens here.
+    // Paid at the former home: it handles every request about the order, and nothing changes here.
     says(200, json!({"order_number": "N1", "order_id": "O1", "status": "reversed", "amount_fen": 2_000}));
     for (verb, more) in [("payment", &wish), ("query", &json!({})), ("confirmation", &json!({})), ("reversal", &back)] {
         let told = ask("N1", verb, more.clone()).await;
@@ -473,19 +473,19 @@ async fn an_order_from_before_the_payer_moved_is_with_the_home_of_then() {
     let kept = || here.shop.trial.context.replica.read(|state| state.upp_orders().count());
     assert_eq!((kept(), here.balance(&alice).await), (0, "100.00".to_owned()));
 
-    // Nobody knows what they have: it is not paid here, either.
+    // The former home does not respond, so the order is not paid here either.
     here.shop.elsewhere.replies(Reply::Fails(PeerError::Unknown));
     assert_eq!(ask("N2", "payment", wish.clone()).await.status, 504);
     assert_eq!((kept(), here.balance(&alice).await), (0, "100.00".to_owned()));
 
-    // They never had it: it is paid here, and from then on they are not asked.
+    // The former home never had it: it is paid here, and the former home is not queried again.
     says(422, json!({"code": "not_home", "status": 422}));
     assert_eq!(ask("N2", "payment", wish.clone()).await.status, 201);
     let asked = here.shop.elsewhere.calls().len();
     assert_eq!(ask("N2", "query", json!({})).await.body["status"], "captured");
     assert_eq!((here.shop.elsewhere.calls().len(), here.balance(&alice).await), (asked, "80.00".to_owned()));
 
-    // They are of the older plan, and have forbidden what never came: so do we.
+    // The former home has the older plan and has blocked an order that never arrived; so does this province.
     says(200, json!({"order_number": "N3", "status": "reversed", "amount_fen": 0}));
     let told = ask("N3", "reversal", back).await;
     assert_eq!((told.status, &told.body["msisdn"]), (200, &json!(visitor(1).to_string())), "{told:?}");
@@ -493,7 +493,7 @@ async fn an_order_from_before_the_payer_moved_is_with_the_home_of_then() {
     assert_eq!(ask("N3", "payment", wish).await.body["code"], "already_reversed");
     assert_eq!(here.balance(&alice).await, "80.00");
 
-    // They move back: as the home of before we answer for ourselves, and pay nothing that is new.
+    // The numbers move back. As the former home, this province reports its own orders and pays no new one.
     here.shop.trial.install_plan(10, vec![range(local(0).prefix(), 44), range(visitor(0).prefix(), 51)]).await;
     let former = async |method: &'static str, target: String, body: &Value| {
         let bytes = if method == "GET" { Vec::new() } else { serde_json::to_vec(body).unwrap() };

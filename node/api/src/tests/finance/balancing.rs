@@ -1,4 +1,4 @@
-//! Accounting 9.10: two people, and a hundred differences decided by one file.
+//! Accounting 9.10: maker-checker, and 100 differences resolved by one file.
 
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::reconciliation::TakenFile;
@@ -9,7 +9,7 @@ use mpss_domain::{Verb, command};
 use super::*;
 
 impl Shop {
-    /// Parks these amounts, in fen: the bank's file has them, and our books have not. Gives the differences.
+    /// Puts these amounts (fen) in suspense through a bank file with entries that we lack. Returns the differences.
     pub(super) async fn park(&self, amounts: &[u64]) -> Vec<String> {
         self.agree("/v1/agreements/bank", json!({"differences_max_ppm": 1_000_000})).await;
         let day = self.next_day().await;
@@ -47,7 +47,7 @@ impl Shop {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_large_adjustment_and_its_undoing_take_two_people_each() {
+async fn large_adjustment_and_its_reversal_each_need_approval() {
     let shop = Shop::open_desk().await;
     let ids = shop.park(&[100_000]).await;
     let asking = change("POST", "/v1/adjustments", json!({"difference_ids": ids, "way": "write_off", "note": "old"}));
@@ -87,7 +87,7 @@ async fn a_large_adjustment_and_its_undoing_take_two_people_each() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_file_decides_its_good_lines_as_one_list_and_refuses_the_others_by_line() {
+async fn difference_file_resolves_valid_lines_together_and_refuses_others() {
     let shop = Shop::open_desk().await;
     let ids = shop.park(&[2_000; 101]).await;
     let page = shop.get(&format!("/v1/differences?limit=60&cursor={}", ids[9])).await.json();

@@ -1,4 +1,4 @@
-//! The finance desk's doors: terms, differences, settlements, reports.
+//! Finance endpoints: terms, differences, settlements and reports.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -16,7 +16,7 @@ mod terms;
 const MAKER: &str = "dev-finance";
 const CHECKER: &str = "dev-finance-2";
 
-/// A change under a request id of its own.
+/// Creates a request with a new idempotency key.
 fn change(method: &'static str, path: &str, body: Value) -> Asking {
     static KEYS: AtomicU64 = AtomicU64::new(0);
     Asking::change(method, path, &format!("desk-{}", KEYS.fetch_add(1, Ordering::Relaxed)), &body)
@@ -28,7 +28,7 @@ fn decision(pending: &Value, approved: bool) -> Asking {
 }
 
 impl Shop {
-    /// A province an hour into a day, so that no test meets a midnight that it has not made.
+    /// Starts a province one hour into a day, so that no test crosses midnight by accident.
     async fn open_desk() -> Self {
         let shop = Self::open_newest().await;
         shop.next_day().await;
@@ -39,7 +39,7 @@ impl Shop {
         self.trial.context.replica.view()
     }
 
-    /// Gives the day that has ended.
+    /// Advances to the next day and returns the day that ended.
     async fn next_day(&self) -> BusinessDay {
         let now = LogTime(self.trial.context.seams.clock.wall_ms());
         self.trial.later(now.business_day().next().start().ms_since(now) + 3_600_000).await;
@@ -68,7 +68,7 @@ impl Told {
         self.json()[field].as_str().unwrap().to_owned()
     }
 
-    /// The body, which is as the document describes this schema.
+    /// Returns the body, which must match this OpenAPI schema.
     #[track_caller]
     fn a(&self, schema: &str) -> Value {
         let document = openapi::described();
@@ -77,7 +77,7 @@ impl Told {
         self.json()
     }
 
-    /// The rows of CSV by the names of their columns.
+    /// Returns the CSV rows, keyed by column name.
     fn rows(self) -> Vec<BTreeMap<String, String>> {
         let told = self.is(200);
         assert_eq!(told.header("content-type"), Some("text/csv; charset=utf-8"));

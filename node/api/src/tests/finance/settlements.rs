@@ -1,4 +1,4 @@
-//! Accounting 9.11: the example of 5.3 to the fen, its statements, and a payout that comes back.
+//! Accounting 9.11: the example of 5.3, its statements, and a returned payout.
 
 use mpss_domain::sps::keys::SpKeyAlgorithm;
 use mpss_domain::{Verb, command};
@@ -26,7 +26,7 @@ impl Shop {
         self.send(&format!("/v1/orders/{order}/refunds"), json!({"amount": amount, "reason": "asked"})).await.is(201);
     }
 
-    /// Ends the day and settles it. Gives the settlement and its statement, which adds up to its payout.
+    /// Ends the day and settles it. Returns the settlement and its statement, which must sum to the payout.
     async fn settle(&self, sp: &str) -> (Value, Vec<BTreeMap<String, String>>) {
         let upto_day = self.next_day().await.to_string();
         let told =
@@ -45,7 +45,7 @@ fn figures(row: &Value) -> [i64; 6] {
 }
 
 #[tokio::test(start_paused = true)]
-async fn three_periods_add_up_to_the_fen_and_a_returned_payout_waits_for_another_account() {
+async fn three_periods_add_up_and_returned_payout_waits_for_new_account() {
     let shop = Shop::open_desk().await;
     let (partner, other) =
         (shop.partner(SpKeyAlgorithm::HmacSha256, 1).await, shop.partner(SpKeyAlgorithm::HmacSha256, 2).await);
@@ -84,7 +84,7 @@ async fn three_periods_add_up_to_the_fen_and_a_returned_payout_waits_for_another
     shop.sell(sp, "200.00").await;
     assert_eq!(figures(&shop.settle(sp).await.0), [20_000, 0, 120, 1_000, 0, 5_666]);
 
-    // An SP reads its own, and nobody else's.
+    // An SP can read only its own.
     assert_eq!(
         column(&shop.as_sp(&partner, of_day).await.rows(), "net_fen"),
         ["9940", "4970", "29", "-994", "0", "13945"]

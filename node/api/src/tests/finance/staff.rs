@@ -1,4 +1,4 @@
-//! Roles and names are those of the state.
+//! Finance roles and staff names come from the replicated state.
 
 use axum::Extension;
 use mpss_domain::command::ChangePerson;
@@ -8,7 +8,7 @@ use mpss_domain::{Outcome, Verb};
 
 use super::*;
 
-/// The operator's door as a new person finds it who has signed in.
+/// Returns the operator listener, authenticated as a new staff user.
 async fn door_of(shop: &Shop, name: &str, role: Role, sp: Option<&str>) -> Router {
     let company_account = Some(format!("{name}@example.com"));
     let grant = Grant { roles: vec![role], sp: sp.map(|sp| sp.parse().unwrap()), msisdn: None, company_account };
@@ -25,7 +25,7 @@ async fn door_of(shop: &Shop, name: &str, role: Role, sp: Option<&str>) -> Route
 }
 
 #[tokio::test(start_paused = true)]
-async fn finance_approves_what_another_has_made_and_the_audit_log_names_both() {
+async fn finance_user_approves_anothers_request_and_audit_log_names_both() {
     let shop = Shop::open_desk().await;
     let (xia, qiu) =
         (door_of(&shop, "xia", Role::Finance, None).await, door_of(&shop, "qiu", Role::Finance, None).await);
@@ -56,7 +56,7 @@ async fn finance_approves_what_another_has_made_and_the_audit_log_names_both() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_people_of_an_sp_read_its_own_settlements_alone() {
+async fn sp_users_read_only_their_own_settlements() {
     let shop = Shop::open_desk().await;
     let mut sps = Vec::new();
     for name in ["one", "other"] {

@@ -7,7 +7,7 @@ use super::*;
 const BANK: &str = "/v1/agreements/bank";
 
 #[tokio::test(start_paused = true)]
-async fn an_agreement_counts_once_another_person_has_approved_it() {
+async fn agreement_applies_only_after_approval() {
     let shop = Shop::open_desk().await;
     let terms = json!({"their_cut": "23:00", "file_due": null, "settle": {"reserve_ppm": "5 %"}});
     let asking = change("PUT", BANK, terms).token(MAKER);
@@ -37,7 +37,7 @@ async fn an_agreement_counts_once_another_person_has_approved_it() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn terms_that_can_not_be_used_are_refused_by_their_field() {
+async fn invalid_terms_name_the_field() {
     let shop = Shop::open_desk().await;
     for (path, terms, status, code, field) in [
         (BANK, json!({"wait_files": 8}), 422, "terms_unsound", "wait_files"),
@@ -53,7 +53,7 @@ async fn terms_that_can_not_be_used_are_refused_by_their_field() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_policy_keeps_what_is_left_out_and_a_layout_is_taken_as_toml() {
+async fn policy_keeps_omitted_fields_and_layout_is_accepted_as_toml() {
     let shop = Shop::open_desk().await;
     let path = "/v1/accounting-policy";
     shop.agree(path, json!({"records_max": 500, "net_debit_cap_fen": 7})).await;
