@@ -29,7 +29,7 @@ pub struct CallersDoor {
     pub credentials: Arc<Credentials>,
     /// If `true`, TLS 1.2 is accepted as well as 1.3.
     pub takes_tls12: bool,
-    /// The kind of client certificate accepted, and its verifier.
+    /// The kind of client certificate accepted, and whether one is required.
     pub clients: (ClientKind, ClientCertificate),
     /// Limits of its handshakes.
     pub bounds: HandshakeBounds,
