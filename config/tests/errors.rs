@@ -188,7 +188,7 @@ fn who_founds_the_group() {
         told(FOUNDERS, &[("MPSS__NODE__NUMBER", "3")]),
         [
             "node.number = 3 (environment variable MPSS__NODE__NUMBER): must be one of the initial members (1, 2); a replica \
-          that is added to a group later has no founders at all"
+          that joins an existing group must not list initial members"
         ]
     );
     assert_eq!(
