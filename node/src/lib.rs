@@ -1,11 +1,11 @@
-//! An MPSS node.
+//! The MPSS server and its operator commands.
 //!
 //! ```text
-//!  channel ─▶ intake ─▶ routing ─▶ serving ─▶ home ─▶ Replica::propose ─▶ State::apply ─▶ outbox ─▶ gateway
+//!  listener ─▶ validation ─▶ routing ─▶ serving ─▶ home ─▶ Replica::propose ─▶ State::apply ─▶ outbox ─▶ gateway
 //! ```
 //!
-//! One folder for each step. [`node::Node`] puts them together for one process; [`command_line`] is
-//! what a person types.
+//! Other crates implement these steps. [`node::Node`] assembles them into a running node, and [`command_line`]
+//! implements the subcommands of `mpss`.
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run in the simulator"))]
 

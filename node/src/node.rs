@@ -1,13 +1,13 @@
-//! A node: its start, its parts and its shutdown.
+//! Startup and shutdown of a node.
 //!
 //! ```text
-//!  start      replica ─▶ home, serving ─▶ actors ─▶ doors open
-//!  shutdown   doors close ─▶ requests in flight end ─▶ leadership handed over ─▶ actors ─▶ replica
+//!  start      replica ─▶ home, serving ─▶ actors ─▶ listeners open
+//!  shutdown   listeners close ─▶ requests in flight finish ─▶ leadership transfer ─▶ actors ─▶ replica
 //! ```
 //!
-//! A node touches the world through [`Seams`] and [`Outside`] alone, so the simulator starts the same
-//! node that production does. When a node must not go on, [`Node::wait_fatal`] says why; whoever
-//! started it ends the process, or that node only when several share one.
+//! A node performs all I/O through [`Seams`] and [`Outside`], so the simulator runs the same node as production.
+//! [`Node::wait_fatal`] reports a fatal error; the owner then stops the process, or only that node if several share
+//! one.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -43,7 +43,7 @@ pub use tls::NodeTls;
 /// Time that a stopping leader waits for its successor.
 const HANDOVER_DEADLINE: Duration = Duration::from_secs(2);
 
-/// Why a node can not start.
+/// An error that prevents a node from starting.
 #[derive(Debug, thiserror::Error)]
 pub enum NodeError {
     /// The settings lack something that the authentication mode needs.
@@ -54,23 +54,23 @@ pub enum NodeError {
         /// The missing part.
         needs: &'static str,
     },
-    /// An address cannot be listened at.
+    /// An address cannot be bound.
     #[error("setting {setting} = {address}")]
     Listen {
-        /// Its key.
+        /// The setting's key.
         setting: String,
-        /// Its value.
+        /// The configured address.
         address: std::net::SocketAddr,
         /// The cause.
         source: std::io::Error,
     },
-    /// The number plan file can not be used.
+    /// The number plan file is invalid.
     #[error("setting number_plan.file: {0}")]
     Plan(#[from] PlanFileError),
-    /// The portability file can not be used.
+    /// The portability file is invalid.
     #[error("setting number_plan.portability_file: {0}")]
     Portability(#[source] PlanFileError),
-    /// A file that a setting names can not be read.
+    /// A configured file cannot be read.
     #[error("setting {setting}: {path} cannot be read")]
     Unreadable {
         /// The setting's key.
@@ -81,16 +81,16 @@ pub enum NodeError {
         #[source]
         source: std::io::Error,
     },
-    /// A key or an answer of the root can not be used.
+    /// A key or certificate chain is invalid.
     #[error("setting tls.dir: {0}")]
     Tls(#[from] mpss_tls::TlsError),
-    /// The bank can not be spoken with as the settings say.
+    /// The settings for the bank's protocol are invalid.
     #[error(transparent)]
     Bank(#[from] mpss_gateways::bank::wire::WireError),
-    /// Its parts can not be put together.
+    /// The node's context cannot be created.
     #[error(transparent)]
     Startup(#[from] StartupError),
-    /// The actors can not start.
+    /// The actors cannot start.
     #[error("the node's actors cannot start")]
     Actors(#[from] ractor::SpawnErr),
 }
@@ -106,11 +106,11 @@ pub struct Node {
 }
 
 impl Node {
-    /// Starts a node with the links to the outside that its settings name. Returns when the doors are
-    /// open; the province may still be without a leader then.
+    /// Starts a node with the configured clients of external systems. Returns once the listeners are open; the province
+    /// may not have a leader yet.
     ///
     /// # Errors
-    /// See [`NodeError`].
+    /// A [`NodeError`] if a configured file is invalid or a component cannot start.
     pub fn start(
         settings: Settings,
         seams: Seams,
@@ -125,27 +125,26 @@ impl Node {
         })
     }
 
-    /// Starts a node with these links to the outside.
+    /// Starts a node with the given clients of external systems.
     ///
     /// # Errors
-    /// See [`NodeError`].
+    /// As for [`Node::start`].
     pub async fn start_with(
         settings: Settings,
         seams: Seams,
         listeners: Listeners,
         outside: Outside,
     ) -> Result<Self, NodeError> {
-        // On the heap: whoever waits for it need not have room for all of it.
+        // Boxed, to keep the caller's future small.
         let (mut node, services) = Box::pin(Self::start_inside(settings, seams, outside)).await?;
         node.doors = doors::Doors::open(&node.context, services, listeners);
         Ok(node)
     }
 
-    /// Starts a node without sockets: whoever starts it brings requests to its services, as the
-    /// simulator does.
+    /// Starts a node without sockets. The caller, such as the simulator, sends requests to the returned services.
     ///
     /// # Errors
-    /// See [`NodeError`].
+    /// As for [`Node::start`].
     pub async fn start_inside(
         settings: Settings,
         seams: Seams,
@@ -155,7 +154,7 @@ impl Node {
         let (fatal_sender, fatal) = watch::channel(None);
         let hook = Arc::new(move |why: String| {
             tracing::error!(%why, "this node must not go on");
-            // The first reason is the one that matters.
+            // Keep only the first error.
             fatal_sender.send_if_modified(|known| known.is_none() && known.replace(why.clone()).is_none());
         });
         let context = context(settings, seams, &outside, hook.clone()).await?;
@@ -171,13 +170,13 @@ impl Node {
         Ok((Self { context, doors: doors::Doors::none(), actors, _gauges: gauges, _directory: None, fatal }, services))
     }
 
-    /// Dependencies of the node's parts.
+    /// Returns the context that the node's components share.
     #[must_use]
     pub fn context(&self) -> &Context {
         &self.context
     }
 
-    /// Completes when the node must not go on, with the reason.
+    /// Waits for a fatal error and returns its message.
     pub async fn wait_fatal(&self) -> String {
         let mut fatal = self.fatal.clone();
         match fatal.wait_for(Option::is_some).await {
@@ -187,13 +186,13 @@ impl Node {
         }
     }
 
-    /// The fatal error of the node, if there is one.
+    /// Returns the fatal error, if one has occurred.
     #[must_use]
     pub fn fatal(&self) -> Option<String> {
         self.fatal.borrow().clone()
     }
 
-    /// Stops cleanly: nothing new is taken, what was taken is answered, another node leads.
+    /// Shuts down gracefully: stops accepting requests, completes those in flight, and transfers leadership.
     pub async fn shutdown(self) {
         self.doors.close().await;
         hand_leadership_over(&self.context).await;
@@ -201,7 +200,7 @@ impl Node {
         self.context.replica.shutdown().await;
     }
 
-    /// Ends the node at once, as a crash would. Its tasks end with the spawner it was started with.
+    /// Stops the node immediately, like a crash. Its remaining tasks end with its spawner.
     pub fn kill(self) {
         self.doors.slam();
         self.actors.kill();
@@ -217,7 +216,7 @@ impl std::fmt::Debug for Node {
     }
 }
 
-/// A leader that stops asks the voter who is furthest to lead, so that nobody waits for an election.
+/// Transfers leadership to the most up-to-date voter, so that the group need not wait for an election timeout.
 async fn hand_leadership_over(context: &Context) {
     let mut changes = context.replica.watch();
     let status = changes.borrow_and_update().clone();

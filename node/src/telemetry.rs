@@ -1,9 +1,8 @@
 //! Observability: logs, and metrics for Prometheus.
 //!
-//! Metrics are kept **per node, not per process**. A served node is alone in its process and has one
-//! recorder whose every metric carries `province` and `node`. In the demo many nodes share a process:
-//! each runs on threads of its own, and a thread that was given to a node ([`NodeMetrics::adopt_thread`])
-//! records there. So `/metrics` of a node reads the same in the demo as in production.
+//! Metrics are recorded **per node, not per process**, and each carries the labels `province` and `node`. In production
+//! a process has one node. In the demo many nodes share a process, each on its own threads, and a thread records to the
+//! node that adopted it ([`NodeMetrics::adopt_thread`]). A node's `/metrics` is therefore the same in both.
 //!
 //! ```text
 //!  counter!("mpss_…") ─▶ ByThread ─▶ the thread's node │ else the process's node ─▶ Prometheus text
@@ -20,11 +19,11 @@ use mpss_cluster::{Contact, ReplicaStatus, Role};
 use parking_lot::Mutex;
 use tracing_subscriber::EnvFilter;
 
-/// Upper bounds of duration histograms, in seconds: from one fast write to the longest wait at a door.
+/// Bucket limits of duration histograms, in seconds: from one fast write to the longest request.
 const DURATION_BOUNDS_SECONDS: [f64; 16] =
     [0.000_5, 0.001, 0.002, 0.003, 0.005, 0.007_5, 0.01, 0.015, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0];
 
-/// Nodes one process keeps metrics for.
+/// Maximum number of nodes with metrics in one process.
 const NODES_MAX: usize = 1_000;
 
 /// Destination of the log.
@@ -32,14 +31,14 @@ const NODES_MAX: usize = 1_000;
 pub enum LogTarget {
     /// Standard error.
     Stderr,
-    /// A file that many nodes of one process share, appended to.
+    /// A file, opened for appending, that several nodes of one process share.
     File(std::fs::File),
 }
 
-/// Starts logging for the process. Later calls change nothing: the first to start decides.
+/// Initializes logging for the process. Only the first call has an effect.
 ///
 /// # Errors
-/// Names the setting: a filter that can not be read, or a format other than `text` and `json`.
+/// Names the setting: an invalid filter, or a format other than `text` and `json`.
 pub fn start_logs(filter: &str, format: &str, target: LogTarget) -> Result<(), String> {
     let filter = EnvFilter::try_new(filter).map_err(|error| format!("telemetry.log = {filter:?}: {error}"))?;
     let ansi = matches!(target, LogTarget::Stderr) && std::io::IsTerminal::is_terminal(&std::io::stderr());
@@ -51,7 +50,7 @@ pub fn start_logs(filter: &str, format: &str, target: LogTarget) -> Result<(), S
     // Threads are named after their node where many nodes share a process.
     let builder =
         tracing_subscriber::fmt().with_env_filter(filter).with_ansi(ansi).with_thread_names(shared).with_writer(writer);
-    // A second start in one process (tests) finds a subscriber in place, which is no fault.
+    // A subscriber may already be installed, as in tests.
     match format {
         "text" => drop(builder.try_init()),
         "json" => drop(builder.json().flatten_event(true).try_init()),
@@ -79,11 +78,11 @@ static OF_PROCESS: OnceLock<Arc<NodeMetrics>> = OnceLock::new();
 static NODES: Mutex<BTreeMap<(String, u64), Arc<NodeMetrics>>> = Mutex::new(BTreeMap::new());
 
 impl NodeMetrics {
-    /// The metrics of a node of this process; the same again when the node is started again, because
-    /// a counter of a process never goes back.
+    /// Returns the metrics of a node of this process. A restarted node gets the same instance, so that counters never
+    /// decrease.
     #[must_use]
     pub fn of(province: &str, node: u64) -> Arc<Self> {
-        // Only the first call in a process finds no recorder installed.
+        // Fails harmlessly after the first call in a process.
         let _ = metrics::set_global_recorder(ByThread);
         let mut nodes = NODES.lock();
         if nodes.len() >= NODES_MAX {
@@ -104,17 +103,17 @@ impl NodeMetrics {
         Self { recorder, handle }
     }
 
-    /// From now on this thread records here.
+    /// Makes the current thread record to these metrics.
     pub fn adopt_thread(self: &Arc<Self>) {
         OF_THREAD.with(|slot| *slot.borrow_mut() = Some(Arc::clone(self)));
     }
 
-    /// From now on every thread that belongs to no node records here. The first node of a process wins.
+    /// Makes all threads without a node record to these metrics. Only the first call in a process has an effect.
     pub fn adopt_process(self: &Arc<Self>) {
         let _ = OF_PROCESS.set(Arc::clone(self));
     }
 
-    /// Everything, in Prometheus' text format.
+    /// Renders all metrics in the Prometheus text format.
     #[must_use]
     pub fn text(&self) -> String {
         self.handle.run_upkeep();
@@ -122,8 +121,8 @@ impl NodeMetrics {
     }
 }
 
-/// `/metrics` of a node, asked on one of its threads: its counters, where its replica stands, and
-/// what the process uses.
+/// Renders `/metrics` of the current thread's node: its counters, its replica's status, and the process's resource
+/// usage.
 #[must_use]
 pub fn metrics_text(status: &ReplicaStatus, contact: &Contact) -> String {
     let Some(here) = here() else { return String::new() };
@@ -133,12 +132,12 @@ pub fn metrics_text(status: &ReplicaStatus, contact: &Contact) -> String {
 }
 
 fn here() -> Option<Arc<NodeMetrics>> {
-    // A thread that is ending has no slot any more; its last words are not counted.
+    // A thread that is exiting has lost its thread-local, so its last metrics are not attributed to its node.
     let of_thread = OF_THREAD.try_with(|slot| slot.borrow().clone()).ok().flatten();
     of_thread.or_else(|| OF_PROCESS.get().cloned())
 }
 
-/// The process's recorder: passes everything to the node the thread belongs to.
+/// The global recorder, which forwards to the current thread's node.
 struct ByThread;
 
 impl Recorder for ByThread {
@@ -173,7 +172,7 @@ impl Recorder for ByThread {
     }
 }
 
-/// HELP of the gauges that are set when someone looks.
+/// HELP of the gauges that are set on each scrape.
 const LOOKED_UP: &[(&str, &str)] = &[
     ("mpss_replica_leader", "1 when this replica leads its province and hears a quorum of it, else 0"),
     (
@@ -194,7 +193,7 @@ const LOOKED_UP: &[(&str, &str)] = &[
     ("process_threads", "Threads of the process"),
 ];
 
-/// HELP of the gauges that are set where things happen.
+/// HELP of the gauges that other components set.
 const GAUGES: &[(&str, &str)] = &[
     ("mpss_tls_certificate_end_seconds", "Unix time at which the node's certificate or its CA ends; 0 for none"),
     ("mpss_other_key_requests_total", "Requests signed with another version of a key than the one in use."),
@@ -245,7 +244,7 @@ const HISTOGRAMS: &[(&str, &str)] = &[
     ("mpss_sms_lag_seconds", "From the commit of a text to its acceptance by the SMS centre"),
 ];
 
-/// HELP of the counter that is set when someone looks.
+/// HELP of the counter that is set on each scrape.
 const CPU_SECONDS: (&str, &str) = ("process_cpu_seconds_total", "User and system time the process has used");
 
 fn describe(recorder: &PrometheusRecorder) {
@@ -300,7 +299,7 @@ fn record_process(recorder: &PrometheusRecorder) {
     set(recorder, "process_resident_memory_bytes", usage.resident_bytes);
     set(recorder, "process_open_fds", usage.open_files);
     set(recorder, "process_threads", usage.threads);
-    // The exporter's counters are whole numbers, so whole seconds.
+    // The exporter's counters are integers, so this is in whole seconds.
     let cpu = recorder.register_counter(&Key::from_static_name(CPU_SECONDS.0), &METADATA);
     cpu.absolute(usage.cpu.as_secs());
 }
@@ -312,20 +311,20 @@ pub struct ProcessUsage {
     pub resident_bytes: u64,
     /// User and system time.
     pub cpu: Duration,
-    /// Open file descriptors; 0 when they can not be seen.
+    /// Open file descriptors; 0 if they are not visible.
     pub open_files: u64,
-    /// Threads.
+    /// Number of threads.
     pub threads: u64,
 }
 
 impl ProcessUsage {
-    /// This process.
+    /// Reads the usage of this process.
     #[must_use]
     pub fn of_self() -> Option<Self> {
         Self::read("self")
     }
 
-    /// Another process of the same owner.
+    /// Reads the usage of another process of the same user.
     #[must_use]
     pub fn of(pid: u32) -> Option<Self> {
         Self::read(&pid.to_string())
@@ -385,7 +384,7 @@ mod tests {
     }
 
     #[test]
-    fn threads_of_different_nodes_keep_their_metrics_apart() {
+    fn threads_record_to_their_own_node() {
         let threads = [(1, 5), (2, 9)].map(|(node, times)| {
             std::thread::spawn(move || {
                 NodeMetrics::of("44", node).adopt_thread();
@@ -400,7 +399,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_node_tells_is_clean_prometheus_text() {
+    fn metrics_are_valid_prometheus_text() {
         let text = std::thread::spawn(|| {
             NodeMetrics::of("51", 1).adopt_thread();
             metrics_text(&status(), &led())
@@ -425,7 +424,7 @@ mod tests {
     }
 
     #[test]
-    fn a_filter_that_can_not_be_read_names_its_setting() {
+    fn invalid_log_filter_or_format_names_the_setting() {
         let error = start_logs("info,[", "text", LogTarget::Stderr).expect_err("no filter");
         assert!(error.contains("telemetry.log"), "{error}");
         let error = start_logs("info", "xml", LogTarget::Stderr).expect_err("no format");
@@ -433,7 +432,7 @@ mod tests {
     }
 
     #[test]
-    fn reads_what_a_process_uses() {
+    fn process_usage_is_parsed_from_proc() {
         let status = "Name:\tm (p) s\nVmRSS:\t    2048 kB\nThreads:\t7\n";
         let stat = "12 (m (p) s) S 1 2 3 4 5 6 7 8 9 10 150 50 0 0 20 0 7 0 99 0 0";
         let usage = ProcessUsage::parse(status, stat, 100).expect("well formed");

@@ -1,4 +1,4 @@
-//! A node started, asked, and stopped.
+//! Starts a node, sends it a request, and stops it.
 
 #![allow(clippy::unwrap_used, reason = "tests")]
 
@@ -14,7 +14,7 @@ async fn start(folder: &std::path::Path) -> (Node, String, Arc<TokioSpawner>) {
     let transport = Arc::new(TcpTransport::bind("127.0.0.1:0").await.unwrap());
     let settings = settings(folder, transport.local_addr());
     let spawner = Arc::new(TokioSpawner::new());
-    // The lock of a node that ran here goes with the last of its threads.
+    // The previous node's directory lock is released when its last thread exits.
     let mut seams = None;
     eventually("the folder is free", || {
         seams = real_seams_over(folder, transport.clone(), spawner.clone()).ok();
@@ -30,7 +30,7 @@ async fn start(folder: &std::path::Path) -> (Node, String, Arc<TokioSpawner>) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_puts_the_national_number_plan_in_force_answers_and_stops() {
+async fn node_installs_the_national_number_plan_serves_and_stops() {
     let folder = tempfile::tempdir().unwrap();
     let (node, url, spawner) = start(folder.path()).await;
     let replica = node.context().replica.clone();

@@ -1,4 +1,4 @@
-//! The command line, as clap sees it.
+//! Command-line arguments, parsed by clap.
 
 use std::path::PathBuf;
 
@@ -42,11 +42,11 @@ pub struct Arguments {
 /// The server and operator subcommands of `mpss`.
 #[derive(Debug, clap::Subcommand)]
 pub enum Subcommand {
-    /// Write settings and secrets for the three nodes of a new province
+    /// Write the configuration and secrets of a new three-node province
     ///
-    /// On this machine, or with --hosts on three. Prints what to type next, up to the first sale.
+    /// For this machine, or with --hosts for three machines. Prints the next steps, up to the first sale.
     Init(InitArguments),
-    /// Make, sign, show and revoke the certificate authorities (CA) of nation and provinces
+    /// Create, sign, show and revoke the national and provincial certificate authorities (CAs)
     #[command(subcommand)]
     Ca(CaSubcommand),
     /// Add this machine to a province, or this province to a nation
@@ -55,74 +55,73 @@ pub enum Subcommand {
     /// List and rotate the keys of a province
     #[command(subcommand)]
     Keys(KeysSubcommand),
-    /// Check that provinces reach each other
+    /// Check connectivity between provinces
     #[command(subcommand)]
     Check(CheckSubcommand),
-    /// People, tokens, acts and the audit log
+    /// Staff users, tokens, permissions and the audit log
     #[command(flatten)]
     Staff(staff::StaffSubcommand),
     /// Run a node
     ///
-    /// Settings are layered: built-in defaults, then --config, then the environment
-    /// (MPSS__SECTION__KEY=value). Prints one line when ready. SIGTERM or SIGINT shuts it
-    /// down cleanly: requests in progress are completed, new ones are refused. SIGHUP has tls.dir read
-    /// again and the certificate renewed.
+    /// Settings are layered: built-in defaults, then --config, then the environment (MPSS__SECTION__KEY=value). Prints
+    /// one line when ready. SIGTERM or SIGINT shuts the node down gracefully: it completes requests in flight and
+    /// rejects new ones. SIGHUP reloads tls.dir and renews the certificate.
     Serve(ServeArguments),
     /// Show the health of nodes and groups
     ///
-    /// Exits 1 when a node does not answer, a province has no leader or lags, books do not balance, or
-    /// replicas that stand at the same log position do not agree.
+    /// Exits 1 if a node is unreachable, a province has no leader or lags, the books do not balance, or replicas at the
+    /// same log index have different states.
     Status(StatusArguments),
-    /// Look after the backups that nodes keep (setting backup.folder)
+    /// Verify the backups that nodes write (setting backup.folder)
     #[command(subcommand)]
     Backup(BackupSubcommand),
-    /// Begin a province again from a backup, when all its replicas are lost
+    /// Restore a province from a backup after all its replicas are lost
     ///
-    /// Fills the empty data folder of one founder of a new group; run it for each founder, with the same backup and the same point. The
-    /// folder of a replica that has ended serves as a backup, too.
+    /// Fills the empty data directory of one initial member of a new group. Run it for each initial member, with the
+    /// same backup and restore point. The data directory of a stopped replica also serves as a backup.
     Restore(RestoreArguments),
-    /// Compare a province's clearing accounts with those of the others
+    /// Compare a province's clearing accounts with those of the other provinces
     ///
-    /// Names each order, transfer and award that two provinces have booked differently, as after a restore. Changes nothing.
-    /// Exits 1 when anything is open or a province does not answer.
+    /// Lists each order, transfer and award that two provinces have booked differently, for example after a restore.
+    /// Changes nothing. Exits 1 if an item is open or a province is unreachable.
     Clearing(ClearingArguments),
-    /// Send a counterparty's file to be reconciled, and show the result
+    /// Upload a counterparty's file for reconciliation and show the result
     ///
-    /// Counterparty and day are read from its total line or its name, unless they are given. Exits 1 when the file is refused;
-    /// differences are a result, not a failure.
+    /// Counterparty and day default to those in the file's total line or name. Exits 1 if the file is rejected;
+    /// differences do not count as a failure.
     Recon(ReconArguments),
     /// Verify certificates of the day-end close, offline
     ///
-    /// Checks signatures, the chain from day to day, sums, and that two provinces have signed the same position.
-    /// Exits 1 when a file is not as it must be, and names it.
+    /// Checks signatures, the hash chain between days, sums, and that two provinces have signed the same position.
+    /// Exits 1 and names the file if a check fails.
     VerifyClose(VerifyCloseArguments),
 }
 
-/// A province to be founded.
+/// Arguments of `mpss init`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
   mpss init first                     three nodes of Guangdong on this machine
   mpss init gz --province 52 --hosts 10.52.0.1,10.52.0.2,10.52.0.3")]
 pub struct InitArguments {
-    /// Folder for the files; empty or new
+    /// Output directory; must be empty or not exist
     #[arg(value_name = "DIR")]
     pub folder: PathBuf,
 
-    /// The province: two digits of GB/T 2260
+    /// Province code: two digits of GB/T 2260
     #[arg(long, value_name = "CODE", default_value = "44", value_parser = province)]
     pub province: ProvinceId,
 
-    /// Host of each node; this machine for all three when not given
+    /// Host of each node; by default all three run on this machine
     #[arg(long, visible_alias = "nodes", value_name = "HOST", value_delimiter = ',')]
     pub hosts: Vec<String>,
 
-    /// Hosts of the national platform, whose directory then says where all provinces are; its ports are taken to be the same
+    /// Hosts of the national platform, whose directory lists all provinces; it is assumed to use the same ports
     #[arg(long, value_name = "HOST", value_delimiter = ',', requires = "hosts")]
     pub national: Vec<String>,
 
-    /// First of seven ports in a row: public, other provinces, replicas, portals, SPs, operator, metrics. On one machine the next
-    /// node's are ten above
+    /// First of seven consecutive ports: public, peer, Raft, portal, SP, operator, metrics. On one machine, each
+    /// further node adds 10
     #[arg(long, value_name = "PORT", default_value_t = 8_080, value_parser = clap::value_parser!(u16).range(1..=65_500))]
     pub port: u16,
 }
@@ -131,7 +130,7 @@ fn province(code: &str) -> Result<ProvinceId, String> {
     code.parse().map_err(|_| "two digits of GB/T 2260, such as 44 for Guangdong".to_owned())
 }
 
-/// One node, one process.
+/// Arguments of `mpss serve`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -139,7 +138,7 @@ Examples:
   mpss serve --config node.toml                   run the node
   MPSS__TELEMETRY__LOG=debug mpss serve --config node.toml")]
 pub struct ServeArguments {
-    /// The node's settings (TOML)
+    /// The node's configuration file (TOML)
     #[arg(long, value_name = "FILE", required_unless_present = "print_defaults")]
     pub config: Option<PathBuf>,
 
@@ -153,14 +152,14 @@ pub struct ServeArguments {
     pub ready_file: Option<PathBuf>,
 }
 
-/// Health and books of running nodes.
+/// Arguments of `mpss status`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
   mpss status --url http://127.0.0.1:8080              the whole group of that node
   mpss status --url http://127.0.0.1:8080 --json | jq .")]
 pub struct StatusArguments {
-    /// Public API of a node, http://host:port; the others of its group are found. Can be repeated
+    /// Public API of a node, as http://host:port; the other nodes of its group are discovered. May be repeated
     #[arg(long, value_name = "URL", required = true)]
     pub url: Vec<String>,
 
@@ -176,7 +175,7 @@ pub struct StatusArguments {
     #[arg(long, value_name = "MS", default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(100..))]
     pub interval_ms: u64,
 
-    /// Timeout for a node to answer, in ms
+    /// Timeout of each request, in ms
     #[arg(long, value_name = "MS", default_value_t = 3_000, value_parser = clap::value_parser!(u64).range(1..))]
     pub deadline_ms: u64,
 

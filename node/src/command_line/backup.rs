@@ -1,4 +1,4 @@
-//! `mpss backup` and `mpss restore`: what a node with `backup.folder` keeps, read and put back.
+//! `mpss backup` and `mpss restore`: verify and restore the backup that a node writes to `backup.folder`.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -20,17 +20,17 @@ use super::exit::{Failure, told};
 use super::known_secrets;
 use super::printer::Printer;
 
-/// Keeps the backup that the settings ask for, for as long as the replica runs; gives its folder.
+/// Starts the continuous backup if one is configured, and returns its directory.
 pub(super) fn keep(settings: &Settings, replica: &Replica) -> Result<Option<PathBuf>, Failure> {
     if settings.backup.folder.is_empty() {
         return Ok(None);
     }
-    // A replica that comes after this one under its number does not write over its backup.
+    // The directory id keeps a later replica with the same number from overwriting this backup.
     let own = format!("{}-{}-{:016x}", settings.node.province, settings.node.number, replica.folder());
     let folder = Path::new(&settings.backup.folder).join(own);
     let disk = FileDisk::open(&folder)
         .map_err(|error| Failure::start(format!("setting backup.folder: {}: {error}", folder.display())))?;
-    // It tells its errors itself, and goes on.
+    // The task logs its own errors and continues.
     drop(replica.keep_backup(BackupOptions {
         disk: Arc::new(disk),
         snapshot_interval: settings.backup.snapshot_interval(),
@@ -40,7 +40,7 @@ pub(super) fn keep(settings: &Settings, replica: &Replica) -> Result<Option<Path
     Ok(Some(folder))
 }
 
-/// Reads a backup whole, and says how far it reaches.
+/// Reads a whole backup and prints its last log entry.
 pub(super) fn check(arguments: &VerifyArguments, printer: &mut Printer) -> Result<(), Failure> {
     let from = open(&arguments.from)?;
     let to = point(&arguments.point)?;
@@ -52,7 +52,7 @@ pub(super) fn check(arguments: &VerifyArguments, printer: &mut Printer) -> Resul
     Ok(())
 }
 
-/// Makes the node's empty folder that of a founder of a new group.
+/// Restores a backup into the empty data directory of an initial member of a new group.
 pub(super) fn put_back(arguments: &RestoreArguments, printer: &mut Printer) -> Result<(), Failure> {
     let settings =
         Settings::load(Some(&arguments.config), std::env::vars()).map_err(|error| Failure::usage(told(&error)))?;
@@ -62,7 +62,7 @@ pub(super) fn put_back(arguments: &RestoreArguments, printer: &mut Printer) -> R
     let begun = Instant::now();
     let runtime = super::client_runtime()?;
     let reached = runtime.block_on(async {
-        // A restore calls nobody and serves nothing.
+        // A restore uses no network.
         let seams = real_seams(&settings, Arc::new(Clear)).await.map_err(|error| Failure::start(told(&error)))?;
         let options = replica_options(&settings, settings.node.province_id());
         let mut tell = |reached| tell(reached, begun);
@@ -74,7 +74,7 @@ pub(super) fn put_back(arguments: &RestoreArguments, printer: &mut Printer) -> R
             error => refused(&arguments.from, &error),
         })
     })?;
-    // Threads of the history's store are not waited for.
+    // Do not wait for the threads of the journal store.
     runtime.shutdown_background();
     known_secrets::copy(&arguments.from, &settings.node.data_dir)
         .map_err(|error| Failure::start(format!("{}: {error}", settings.node.data_dir.display())))?;
@@ -90,7 +90,8 @@ pub(super) fn put_back(arguments: &RestoreArguments, printer: &mut Printer) -> R
 }
 
 fn open(folder: &Path) -> Result<Arc<dyn Disk>, Failure> {
-    // A backup only grows, so that it can be read while it is kept; the folder of a replica is read when the replica has ended.
+    // A backup is append-only, so it can be read while it is written. A replica's directory is locked, so the replica
+    // must have stopped.
     let disk = if folder.join("identity").exists() { FileDisk::open(folder) } else { FileDisk::open_to_read(folder) };
     let disk = disk.map_err(|error| Failure::usage(format!("--from {}: {error}", folder.display())))?;
     Ok(Arc::new(disk))

@@ -6,23 +6,23 @@ use mpss_api_types::{fen, yuan};
 use mpss_domain::ProvinceId;
 use serde_json::Value;
 
-/// One province's books as one replica told them.
+/// A province's trial balance, as reported by one replica.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Books {
     /// Debit and credit turnover in fen, by account.
     pub lines: BTreeMap<String, (i128, i128)>,
-    /// Sum of debits as told.
+    /// Reported sum of debits, in fen.
     pub debits: i128,
-    /// Sum of credits as told.
+    /// Reported sum of credits, in fen.
     pub credits: i128,
-    /// Log position.
+    /// Log index of the trial balance.
     pub index: u64,
-    /// Digest there.
+    /// State digest at that index.
     pub digest: String,
 }
 
 impl Books {
-    /// Reads `/v1/trial-balance`.
+    /// Parses the response of `/v1/trial-balance`.
     pub fn read(body: &Value) -> Option<Self> {
         let amount = |value: &Value| fen(value.as_str()?);
         let mut lines = BTreeMap::new();
@@ -39,12 +39,12 @@ impl Books {
         })
     }
 
-    /// Debit less credit of the accounts whose name `is` one of those meant.
+    /// Returns debits minus credits, in fen, of the accounts whose name satisfies `is`.
     pub fn balance(&self, is: impl Fn(&str) -> bool) -> i128 {
         self.lines.iter().filter(|(name, _)| is(name)).map(|(_, (debit, credit))| debit - credit).sum()
     }
 
-    /// Claim on another province by this province's books, negative for a debt.
+    /// Returns the claim on `other` in fen, negative for a debt.
     pub fn claims_on(&self, other: ProvinceId) -> i128 {
         let (to, from) = (format!("due_to:{other}"), format!("due_from:{other}"));
         self.balance(|name| name == to || name == from)

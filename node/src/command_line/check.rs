@@ -13,7 +13,7 @@ use super::arguments::CheckSubcommand;
 use super::{Failure, Printer, client_runtime, told};
 use crate::node::NodeTls;
 
-/// The ways from one province, by the code of the other.
+/// Probe results from one province, by the code of the target province.
 type Ways = BTreeMap<String, Way>;
 
 pub(super) fn run(CheckSubcommand::Nation { config }: &CheckSubcommand, printer: &mut Printer) -> Result<(), Failure> {
@@ -39,7 +39,7 @@ pub(super) fn run(CheckSubcommand::Nation { config }: &CheckSubcommand, printer:
     Ok(())
 }
 
-/// A link with this province's certificate, and the ways from this node.
+/// Returns a link with this province's certificate, and the probe results from this node.
 async fn from_here(settings: &Settings) -> Result<(Arc<dyn NodeLink>, Ways), Failure> {
     let link = NodeTls::open(settings).map_err(|error| Failure::usage(told(&error)))?.link();
     let own = [format!("https://{}", settings.listen.peer)];
@@ -52,7 +52,7 @@ async fn from_here(settings: &Settings) -> Result<(Arc<dyn NodeLink>, Ways), Fai
     ))
 }
 
-/// Sends a revocation list to the nodes of all other provinces; for each province, which of them have taken it.
+/// Sends a revocation list to the nodes of all other provinces. Returns, for each province, which nodes accepted it.
 pub(super) fn tell_all(settings: &Settings, list: &str) -> Result<Vec<(String, Vec<bool>)>, Failure> {
     let call = PeerCall {
         method: "POST".to_owned(),

@@ -8,13 +8,13 @@ use mpss_api_types::ClientError;
 /// Exit code of a subcommand. Scripts rely on the numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Exit {
-    /// Something that was checked is not as it must be: books, digests, health.
+    /// A check failed: books, digests or health.
     CheckFailed = 1,
-    /// The command line or the configuration can not be used.
+    /// The command line or the configuration is invalid.
     Usage = 2,
-    /// It could not start: a port is taken, a folder is damaged or locked.
+    /// Startup failed: a port is in use, or a directory is damaged or locked.
     NotStarted = 3,
-    /// It was running and must not go on: disk error, damage, divergence.
+    /// A fatal error occurred while running: disk error, corruption or divergence.
     Stopped = 4,
 }
 
@@ -24,32 +24,32 @@ impl From<Exit> for ExitCode {
     }
 }
 
-/// Why a subcommand did not succeed; the sentence names the key, flag or file that is to blame.
+/// The error of a subcommand. Its message names the setting, flag or file at fault.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
-    /// The kind.
+    /// The exit code.
     pub exit: Exit,
-    /// One sentence for a person.
+    /// The message for the operator.
     pub what: String,
 }
 
 impl Failure {
-    /// A check that failed.
+    /// Creates the error of a failed check.
     pub fn check(what: impl Into<String>) -> Self {
         Self { exit: Exit::CheckFailed, what: what.into() }
     }
 
-    /// A command line or configuration that can not be used.
+    /// Creates the error of an invalid command line or configuration.
     pub fn usage(what: impl Into<String>) -> Self {
         Self { exit: Exit::Usage, what: what.into() }
     }
 
-    /// Something that could not start.
+    /// Creates a startup error.
     pub fn start(what: impl Into<String>) -> Self {
         Self { exit: Exit::NotStarted, what: what.into() }
     }
 
-    /// Something that must not go on.
+    /// Creates a fatal runtime error.
     pub fn stopped(what: impl Into<String>) -> Self {
         Self { exit: Exit::Stopped, what: what.into() }
     }
@@ -69,12 +69,12 @@ impl fmt::Display for Failure {
 
 impl std::error::Error for Failure {}
 
-/// An error with everything it came from.
+/// Formats an error with its chain of causes.
 pub fn told(error: &dyn std::error::Error) -> String {
     let causes = std::iter::successors(error.source(), |error| error.source());
     let mut text = error.to_string();
     for cause in causes.map(ToString::to_string) {
-        // Some errors repeat their cause in their own words.
+        // Some errors already include their cause in their message.
         if !text.contains(&cause) {
             text.push_str(": ");
             text.push_str(&cause);

@@ -1,4 +1,4 @@
-//! The nodes of a province, asked from one of its machines: the CA's key there is the credential.
+//! Client for the nodes of a province, used on one of its machines. The CA key there is the credential.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,7 +20,7 @@ pub(super) struct Group {
 }
 
 impl Group {
-    /// A client that knows no member yet.
+    /// Creates a client without members.
     pub(super) fn client(settings: &Settings) -> Result<Self, Failure> {
         let runtime = client_runtime()?;
         let tls = runtime.block_on(async { NodeTls::open(settings) }).map_err(|error| Failure::usage(told(&error)))?;
@@ -32,7 +32,7 @@ impl Group {
         })
     }
 
-    /// The members, as the node of these settings knows them, or else a founder.
+    /// Creates a client and fetches the members from the configured node, or else from an initial member.
     pub(super) fn of(settings: &Settings) -> Result<Self, Failure> {
         let (client, own) = (Self::client(settings)?, format!("http://{}", settings.listen.public));
         let members = |url: &String| {
@@ -51,19 +51,19 @@ impl Group {
         Ok(Self { nodes, ..client })
     }
 
-    /// One `GET`, without a second try.
+    /// Sends one `GET`, without retrying.
     pub(super) fn look(&self, url: &str, path: &str) -> Result<Value, Failure> {
         body_of(self.runtime.block_on(self.caller.probe(url, path, self.deadline))?)
     }
 
-    /// A request to a node that runs, repeated until its outcome is known.
+    /// Sends a request to a running node, and retries until its outcome is known.
     pub(super) fn send(&self, url: &str, request: &Request) -> Result<Value, Failure> {
         self.look(url, "/healthz")?;
         body_of(self.runtime.block_on(self.caller.send(&[url.to_owned()], request))?)
     }
 }
 
-/// The body of a success; else the problem in one line.
+/// Returns the body of a successful response, or else the problem as one line.
 pub(super) fn body_of(answer: Response) -> Result<Value, Failure> {
     let field = answer.body["field"].as_str().map(|field| format!("{field}: ")).unwrap_or_default();
     if answer.is_success() {

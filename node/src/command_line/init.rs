@@ -1,4 +1,4 @@
-//! `mpss init`: settings and secrets of a new province, and its first sale as a script.
+//! `mpss init`: writes the configuration and secrets of a new province, and a script for its first sale.
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
@@ -11,12 +11,12 @@ use super::exit::Failure;
 use super::printer::Printer;
 use super::secret_files::{pepper, write_private};
 
-/// Replicas that found a province.
+/// Number of initial members.
 const NODES: u16 = 3;
-/// Between the ports of two nodes on one machine.
+/// Port offset between two nodes on one machine.
 const STEP: u16 = 10;
 
-/// Settings of one node.
+/// The configuration file of one node.
 #[derive(Template)]
 #[template(path = "init/node.toml", escape = "none")]
 struct NodeFile<'a> {
@@ -29,11 +29,11 @@ struct NodeFile<'a> {
     national: &'a [String],
     /// 32 bytes each, the same on all nodes.
     secrets: &'a Secrets,
-    /// The nodes are on this machine alone: browsers need no TLS to reach the portals.
+    /// `true` if all nodes run on this machine, in development mode.
     is_local: bool,
 }
 
-/// The first sale, line by line.
+/// The script of the first sale.
 #[derive(Template)]
 #[template(path = "init/first-sale.sh", escape = "none")]
 struct FirstSale {
@@ -41,7 +41,7 @@ struct FirstSale {
     msisdn: Msisdn,
 }
 
-/// A unit of systemd, the same on every host.
+/// The systemd unit, the same on every host.
 const UNIT: &str = include_str!("../../templates/init/mpss.service");
 
 struct Addresses {
@@ -61,7 +61,7 @@ struct Secrets {
     accounting: String,
 }
 
-/// Writes everything, and says what to type next.
+/// Writes all files and prints the next steps.
 pub(super) fn run(arguments: &InitArguments, printer: &mut Printer) -> Result<(), Failure> {
     let folder = &arguments.folder;
     if folder.read_dir().is_ok_and(|mut entries| entries.next().is_some()) {
@@ -131,7 +131,7 @@ fn addresses(hosts: &[String], port: u16) -> Result<Vec<Addresses>, Failure> {
     Ok((1..=NODES).map(node).collect())
 }
 
-/// A number that belongs to the province by the national plan.
+/// Returns a phone number of `province` from the national number plan.
 fn number_of(province: ProvinceId) -> Result<Msisdn, Failure> {
     let plan = mpss_routing::national_plan();
     let own = plan.ranges.iter().find(|range| range.province == province && range.operator == Operator::ChinaTelecom);
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn three_nodes_can_be_started_from_what_is_written() {
+    fn generated_configuration_is_valid_for_three_nodes() {
         for (province, hosts) in [(0, &[][..]), (52, &[]), (52, &["10.52.0.1", "10.52.0.2", "10.52.0.3"])] {
             let nodes = written(province, hosts);
             for (node, number) in nodes.iter().zip(1..) {

@@ -1,4 +1,4 @@
-//! `mpss join group`: this machine becomes a voter of a running province.
+//! `mpss join group`: makes this machine a voter of a running province.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -15,7 +15,7 @@ use super::group::Group;
 use super::staff::settings_of;
 use super::{Failure, Printer};
 
-/// Time between two looks at the new node.
+/// Poll interval while waiting for the new node.
 const PAUSE: Duration = Duration::from_millis(250);
 
 pub(super) fn run(ask: &JoinGroupArguments, printer: &mut Printer) -> Result<(), Failure> {
@@ -72,7 +72,7 @@ pub(super) fn run(ask: &JoinGroupArguments, printer: &mut Printer) -> Result<(),
     Ok(())
 }
 
-/// The settings of `--like`, with this machine's number and addresses.
+/// Returns the template configuration with this machine's node number and addresses.
 fn new_settings(ask: &JoinGroupArguments, like: &Settings, number: i64) -> Result<String, Failure> {
     let mut file: Table = read(&ask.like, |text| Ok(text.parse().unwrap_or_default()))?;
     file.remove("founders");
@@ -95,7 +95,7 @@ fn new_settings(ask: &JoinGroupArguments, like: &Settings, number: i64) -> Resul
     ];
     let portal = like.portal.address().map(|address| ("portal", "listen", address));
     for (section, key, address) in doors.into_iter().map(|(key, address)| ("listen", key, address)).chain(portal) {
-        // A door that is closed to the network stays so.
+        // A loopback listener stays on loopback.
         if ask.host.is_loopback() || !address.ip().is_loopback() {
             set(section, key, SocketAddr::new(ask.host, address.port()).to_string().into());
         }

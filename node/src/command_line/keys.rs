@@ -1,4 +1,4 @@
-//! `mpss keys`: the versions of each key at each node, and the next step of a rotation.
+//! `mpss keys`: the versions of each key on each node, and the next step of a rotation.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,7 @@ use super::group::Group;
 use super::staff::settings_of;
 use super::{Align, Failure, Printer, Table};
 
-/// Name; the consequence of its loss; the condition for removing an older version.
+/// For each key: its name, the effect of losing it, and when an older version may be removed.
 pub(super) const KEYS: [(&str, &str, &str); 9] = [
     ("password", "no password is right", "once all subscribers and staff have set a password since; else keep it"),
     ("seal", "roaming fails for 10 minutes", "an hour after the last node has changed over"),
@@ -24,7 +24,7 @@ pub(super) const KEYS: [(&str, &str, &str); 9] = [
 ];
 const PARTNER_HAS_MOVED: &str = "once the partner has the new one, and mpss_other_key_requests_total stands still";
 
-/// One key at one node.
+/// The versions of one key on one node.
 #[derive(Default, Deserialize)]
 struct Versions {
     in_use: String,
@@ -66,7 +66,7 @@ fn versions_of(nodes: &Nodes, name: &str) -> BTreeSet<(u16, String)> {
     nodes.values().filter_map(|keys| keys.get(name)).flat_map(|key| key.versions.clone()).collect()
 }
 
-/// The numbers of the nodes whose key `is` so.
+/// Returns the numbers of the nodes whose key satisfies `is`.
 fn those(nodes: &Nodes, name: &str, is: impl Fn(&Versions) -> bool) -> String {
     let found = nodes.iter().filter(|(_, keys)| is(keys.get(name).unwrap_or(&Versions::default())));
     found.map(|(number, _)| number.to_string()).collect::<Vec<_>>().join(", ")
@@ -107,7 +107,7 @@ fn rotate(group: &Group, nodes: &Nodes, name: &str, printer: &mut Printer) -> Re
     Ok(())
 }
 
-/// Goes through the vault until a whole pass finds nothing to do.
+/// Re-encrypts the vault until a whole pass finds nothing to do.
 fn reseal(group: &Group, printer: &mut Printer) -> Result<(), Failure> {
     let url = group.nodes.values().next().expect("a group has members");
     let mut resealed = 0;

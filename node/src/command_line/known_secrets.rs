@@ -1,5 +1,5 @@
-//! The secrets of a province by their fingerprints, in the data folder of each node and in its backup. Nodes compare their
-//! secrets with each other, and when all of them start with a wrong one, as after a restore on new machines, nobody is right.
+//! Fingerprints of a province's secrets, stored in each node's data directory and backup. Comparing secrets between
+//! nodes cannot detect that all of them start with the same wrong one, for example after a restore on new machines.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -23,16 +23,16 @@ fn read(folder: &Path) -> io::Result<Fingerprints> {
     }
 }
 
-/// The first setting that is known with another secret.
+/// Returns the first setting whose stored fingerprint differs.
 fn changed<'a>(known: &Fingerprints, own: &'a Fingerprints) -> Option<&'a str> {
     let mut changed = own.iter().filter(|(name, own)| known.get(*name).is_some_and(|known| known != *own));
     changed.next().map(|(name, _)| name.as_str())
 }
 
-/// Compares the secrets of the settings with those that the province has used, as `folder` knows them.
+/// Compares the configured secrets with the fingerprints stored in a directory.
 ///
 /// # Errors
-/// [`Failure`] that names the setting.
+/// A [`Failure`] that names the setting.
 pub(super) fn check(folder: &Path, settings: &Settings) -> Result<(), Failure> {
     let file = folder.join(FILE);
     let known = read(folder).map_err(|error| Failure::start(format!("{}: {error}", file.display())))?;
@@ -52,10 +52,10 @@ pub(super) fn check(folder: &Path, settings: &Settings) -> Result<(), Failure> {
     }
 }
 
-/// Notes the secrets that the province uses; those that are no longer in the settings stay known.
+/// Stores the fingerprints of the configured secrets. Fingerprints of removed settings are retained.
 ///
 /// # Errors
-/// When the file can not be read or written.
+/// Fails if the file cannot be read or written.
 pub(super) fn note(folder: &Path, settings: &Settings) -> io::Result<()> {
     let known = read(folder)?;
     let mut all = known.clone();
@@ -70,10 +70,10 @@ pub(super) fn note(folder: &Path, settings: &Settings) -> io::Result<()> {
     fs::rename(&temporary, folder.join(FILE))
 }
 
-/// Takes what one folder knows over into another.
+/// Copies the stored fingerprints from one directory to another.
 ///
 /// # Errors
-/// [`io::Error`] of reading or writing the file.
+/// Fails if the file cannot be read or written.
 pub(super) fn copy(from: &Path, to: &Path) -> io::Result<()> {
     if from.join(FILE).exists() { fs::copy(from.join(FILE), to.join(FILE)).map(drop) } else { Ok(()) }
 }
@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn a_backup_from_before_a_rotation_needs_the_old_version() {
+    fn backup_from_before_a_rotation_needs_the_old_key_version() {
         let folder = tempfile::tempdir().expect("a folder");
         let with = |names: &[&str]| {
             settings(
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_may_be_added_and_not_changed() {
+    fn secret_may_be_added_but_not_changed() {
         let folder = tempfile::tempdir().expect("a folder");
         let (first, second) = (settings(&pepper(1, "5a")), settings(&(pepper(1, "5a") + &pepper(2, "5b"))));
         check(folder.path(), &first).expect("nothing is known yet");

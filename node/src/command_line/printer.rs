@@ -1,13 +1,13 @@
-//! Standard output. Everything else in the crate writes through it, so that tests can read what a person would, and
-//! colours go to terminals only.
+//! Standard output. All commands write through [`Printer`], so that tests can capture the output and only terminals get
+//! colours.
 
 use std::io::{self, IsTerminal, Write};
 
 pub use comfy_table::CellAlignment as Align;
 use unicode_width::UnicodeWidthStr;
 
-/// Where output goes. A reader that has gone away (a closed pipe) ends nothing: what is done is
-/// done whether or not someone reads about it.
+/// Destination of a command's output. Write errors such as a closed pipe are ignored, so that they cannot interrupt an
+/// operation.
 pub struct Printer {
     out: Box<dyn Write + Send>,
     colour: bool,
@@ -20,18 +20,18 @@ impl std::fmt::Debug for Printer {
     }
 }
 
-/// A colour with a meaning.
+/// The style of a piece of output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Paint {
-    /// As it must be.
+    /// Success.
     Good,
-    /// Not as it must be.
+    /// Failure.
     Bad,
-    /// Worth a look.
+    /// Warning.
     Notice,
     /// A heading.
     Heading,
-    /// Of lesser weight.
+    /// Secondary information.
     Faint,
 }
 
@@ -50,7 +50,7 @@ impl Paint {
 }
 
 impl Printer {
-    /// To standard output; coloured when it is a terminal and `NO_COLOR` is not set.
+    /// Writes to standard output, in colour if it is a terminal and `NO_COLOR` is not set.
     #[must_use]
     pub fn stdout() -> Self {
         let out = io::stdout();
@@ -59,48 +59,48 @@ impl Printer {
         Self { out: Box::new(out), colour, terminal }
     }
 
-    /// To any writer, without colours.
+    /// Writes to `out`, without colours.
     #[must_use]
     pub fn to(out: Box<dyn Write + Send>) -> Self {
         Self { out, colour: false, terminal: false }
     }
 
-    /// True when a person watches, so that progress may be drawn and erased.
+    /// Returns `true` if the output is a terminal, where progress can be drawn and erased.
     #[must_use]
     pub fn is_terminal(&self) -> bool {
         self.terminal
     }
 
-    /// One line.
+    /// Writes one line and flushes.
     pub fn line(&mut self, text: impl AsRef<str>) {
         let _ = writeln!(self.out, "{}", text.as_ref());
         let _ = self.out.flush();
     }
 
-    /// Text without an end of line.
+    /// Writes `text` without a line break.
     pub fn text(&mut self, text: impl AsRef<str>) {
         let _ = write!(self.out, "{}", text.as_ref());
     }
 
-    /// Makes everything visible.
+    /// Flushes the output.
     pub fn flush(&mut self) {
         let _ = self.out.flush();
     }
 
-    /// A heading, with an empty line before it.
+    /// Writes an empty line and a heading.
     pub fn heading(&mut self, text: impl AsRef<str>) {
         let painted = self.paint(Paint::Heading, text.as_ref());
         self.line("");
         self.line(painted);
     }
 
-    /// `text` in a colour, when colours are on.
+    /// Returns `text` in the given style if colours are enabled.
     #[must_use]
     pub fn paint(&self, paint: Paint, text: &str) -> String {
         if self.colour { paint.apply(text) } else { text.to_owned() }
     }
 
-    /// A table, indented by two spaces.
+    /// Writes a table, indented by two spaces.
     pub fn table(&mut self, table: &Table) {
         let text = table.lay_out(self.colour);
         self.text(text);
@@ -108,19 +108,19 @@ impl Printer {
     }
 }
 
-/// Columns a terminal gives `text`: a Chinese character takes two.
+/// Returns the width of `text` in terminal columns. A Chinese character takes two.
 #[must_use]
 pub fn width(text: &str) -> usize {
     text.width()
 }
 
-/// `text` filled with spaces to `columns`; never cut.
+/// Pads `text` with spaces to `columns`. Never truncates.
 #[must_use]
 pub fn pad(text: &str, columns: usize) -> String {
     format!("{text}{}", " ".repeat(columns.saturating_sub(width(text))))
 }
 
-/// `text` in lines of so many columns at most, broken at spaces; a word that is longer is broken inside.
+/// Wraps `text` at spaces into lines of at most `columns`. A longer word is split.
 #[must_use]
 pub fn wrap(text: &str, columns: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
@@ -144,7 +144,7 @@ pub fn wrap(text: &str, columns: usize) -> Vec<String> {
     lines
 }
 
-/// Rows under headings, aligned by what a terminal shows.
+/// A table whose columns are aligned by display width.
 #[derive(Debug, Clone)]
 pub struct Table {
     layout: comfy_table::Table,
@@ -153,7 +153,7 @@ pub struct Table {
 }
 
 impl Table {
-    /// A table with these columns.
+    /// Creates a table with the given headings and alignments.
     #[must_use]
     pub fn new(columns: &[(&str, Align)]) -> Self {
         let mut table = Self { layout: comfy_table::Table::new(), paints: Vec::new() };
@@ -170,7 +170,7 @@ impl Table {
         self.painted_row(cells.into_iter().map(|cell| (cell.into(), None)).collect());
     }
 
-    /// Adds a row in colours. Line breaks in a cell become spaces.
+    /// Adds a row with colours. Line breaks in a cell become spaces.
     pub fn painted_row(&mut self, cells: Vec<(String, Option<Paint>)>) {
         self.paints.push(cells.iter().map(|(_, paint)| *paint).collect());
         self.layout.add_row(cells.into_iter().map(|(text, _)| text.replace('\n', " ")));
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn figures_stand_under_each_other_beside_chinese_names() {
+    fn columns_align_next_to_chinese_names() {
         let text = printed(|printer| {
             let mut table = Table::new(&[("province", Align::Left), ("fen", Align::Right)]);
             table.row(["北京", "1"]);
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn colours_only_where_they_are_wanted() {
+    fn colours_appear_only_if_enabled() {
         let mut printer = Printer::to(Box::new(io::sink()));
         assert_eq!(printer.paint(Paint::Good, "ok"), "ok");
         printer.colour = true;
@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reader_that_has_gone_away_ends_nothing() {
+    fn closed_pipe_is_ignored() {
         struct Gone;
         impl Write for Gone {
             fn write(&mut self, _: &[u8]) -> io::Result<usize> {
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn long_texts_are_broken_and_nothing_is_lost() {
+    fn wrapping_loses_no_text() {
         assert_eq!(wrap("buys 机场贵宾厅 in 广东 44", 16), ["buys 机场贵宾厅", "in 广东 44"]);
         assert_eq!(wrap("", 4), [""]);
         assert_eq!(wrap("一二三四五 x", 4), ["一二", "三四", "五 x"]);
@@ -271,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn pads_by_columns_and_never_cuts() {
+    fn padding_counts_columns_and_never_truncates() {
         assert_eq!(pad("广东", 6), "广东  ");
         assert_eq!(pad("Guangdong", 4), "Guangdong");
     }

@@ -1,4 +1,4 @@
-//! The ready file: written whole or not at all, so that whoever waits for it never reads half of it.
+//! The ready file. It is written atomically, so a waiting process never reads part of it.
 
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
@@ -6,15 +6,15 @@ use std::path::Path;
 
 use super::exit::Failure;
 
-/// Writes `content` to `path` by way of a temporary name beside it.
+/// Writes `content` to a temporary file and renames it to `path`.
 ///
 /// # Errors
-/// Names the flag and the path.
+/// Fails if the file cannot be written; the message names the flag and the path.
 pub fn write(path: &Path, content: &serde_json::Value) -> Result<(), Failure> {
     write_with_mode(path, content, 0o666)
 }
 
-/// The same for content with secrets, which its owner alone may read.
+/// Like [`write()`], for content with secrets: only the owner may read the file.
 pub fn write_private(path: &Path, content: &serde_json::Value) -> Result<(), Failure> {
     write_with_mode(path, content, 0o600)
 }

@@ -1,4 +1,4 @@
-//! `mpss recon`: sends a counterparty's file, shows the progress of its matching, and prints the result (accounting 3.4).
+//! `mpss recon`: uploads a counterparty's file, shows the progress of matching, and prints the result (accounting 3.4).
 
 use std::time::Duration;
 
@@ -14,9 +14,9 @@ use serde_json::Value;
 use super::arguments::ReconArguments;
 use super::{Align, Failure, Printer, Table};
 
-/// Time for the node to take the file.
+/// Timeout of the upload.
 const SEND_DEADLINE: Duration = Duration::from_secs(3_600);
-/// Between two looks at the run.
+/// Poll interval of the run's progress.
 const PAUSE: Duration = Duration::from_millis(200);
 
 pub(super) fn run(arguments: &ReconArguments, printer: &mut Printer) -> Result<(), Failure> {
@@ -58,7 +58,7 @@ pub(super) fn run(arguments: &ReconArguments, printer: &mut Printer) -> Result<(
     if arguments.check { print_check(&answer, printer) } else { print_run(&answer, &run, printer) }
 }
 
-/// Counterparty and day in the last line of a canonical file.
+/// Parses counterparty and day from the total line of a canonical file.
 fn by_total_line(bytes: &[u8]) -> Option<(Counterparty, BusinessDay)> {
     let last = std::str::from_utf8(bytes.trim_ascii_end().rsplit(|byte| *byte == b'\n').next()?).ok()?;
     let [_, "total", party, .., day] = last.split(',').map(|field| field.trim_matches('"')).collect::<Vec<_>>()[..]
@@ -76,7 +76,7 @@ fn in_yuan(fen: &Value) -> String {
     yuan(fen.as_i64().unwrap_or_default())
 }
 
-/// The run, once it is matched.
+/// Polls a run until matching has finished, and returns it.
 async fn follow(caller: &Client, url: &str, run: &str, bar: &ProgressBar) -> Result<Value, Failure> {
     bar.set_style(ProgressStyle::with_template("{msg:9} {wide_bar} {pos}/{len}").expect("a template of ours"));
     loop {
@@ -130,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_total_line_says_whose_file_it_is() {
+    fn total_line_names_counterparty_and_day() {
         let file = b"line,kind\r\n1,total,bank,,2026-11-24T01:00:00+08:00,0,0,done,2026-11-23\r\n";
         assert_eq!(by_total_line(file), "2026-11-23".parse().ok().map(|day| (Counterparty::Bank, day)));
         assert_eq!(by_total_line(&file[..40]), None);

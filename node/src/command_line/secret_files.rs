@@ -16,7 +16,7 @@ pub fn pepper() -> String {
     hex::encode(bytes)
 }
 
-/// Writes a file that its owner alone can read.
+/// Writes a file that only its owner can read.
 pub fn write_private(path: &Path, text: &str) -> Result<(), Failure> {
     let failed = |error: std::io::Error| Failure::start(format!("{}: {error}", path.display()));
     let mut file = std::fs::OpenOptions::new();

@@ -1,6 +1,6 @@
-//! Compares this node's secrets with those of the group. A node with another pepper finds every right password wrong, and its
-//! count of wrong ones locks subscribers out at all nodes; with another key it seals cards that no other node can show and signs
-//! tickets that no other gate lets in. It must not serve.
+//! Compares this node's secrets with those of its group. A node with different secrets must not serve: with another
+//! pepper it rejects correct passwords and locks subscribers out on all nodes, and with another key it encrypts cards
+//! and signs tickets that other nodes cannot read or verify.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -16,24 +16,25 @@ use super::exit::Failure;
 use super::known_secrets;
 use super::waiting::others;
 
-/// Between two comparisons with the group, and until there was one.
+/// Interval between comparisons, and the shorter interval until the first one succeeds.
 const PAUSE: Duration = Duration::from_secs(15);
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
-/// Timeout of asking one node.
+/// Timeout of the request to one node.
 const LOOK: Duration = Duration::from_secs(1);
 
-/// A secret that is another one elsewhere.
+/// A secret that differs on other nodes.
 #[derive(Debug, PartialEq, Eq)]
 struct Difference {
     setting: String,
-    /// The nodes that have another one.
+    /// The nodes that have a different value.
     nodes: Vec<u64>,
-    /// Other nodes that have the same one as this.
+    /// Number of other nodes that have the same value as this node.
     agreeing: usize,
 }
 
 impl Difference {
-    /// True when the others are right: at least `least` of them have another secret, and none has this one.
+    /// Returns `true` if this node is the wrong one: at least `least` nodes have a different secret, and none has the
+    /// same.
     const fn is_wrong_here(&self, least: usize) -> bool {
         self.agreeing == 0 && self.nodes.len() >= least
     }
@@ -54,7 +55,7 @@ fn compare(own: &BTreeMap<String, String>, others: &BTreeMap<u64, BTreeMap<Strin
     own.iter().filter_map(difference).collect()
 }
 
-/// The fingerprints of the nodes that answer and belong to a group with a leader.
+/// Returns the fingerprints of the reachable nodes that belong to a group with a leader.
 async fn of_group(
     caller: &Client,
     settings: &Settings,
@@ -70,10 +71,10 @@ async fn of_group(
     futures::future::join_all(looks).await.into_iter().flatten().collect()
 }
 
-/// Compares with the founders before this node serves anybody.
+/// Compares the secrets with those of the initial members, before this node serves requests.
 ///
 /// # Errors
-/// [`Failure`] that names the setting, when the group runs with another secret.
+/// A [`Failure`] that names the setting, if the group runs with a different secret.
 pub(super) async fn check_at_start(caller: &Client, settings: &Settings) -> Result<(), Failure> {
     let urls = settings.founders_by_number().into_iter().map(|(node, founder)| (node, founder.public_url.clone()));
     let urls = urls.filter(|(node, _)| *node != settings.node.number).collect();
@@ -88,14 +89,14 @@ pub(super) async fn check_at_start(caller: &Client, settings: &Settings) -> Resu
     }
 }
 
-/// Goes on comparing, for groups whose nodes start together and nodes that join, and notes in `folders` what the group uses; ends
-/// with what must not go on.
+/// Compares periodically, which covers nodes that start together or join later, and stores confirmed fingerprints in
+/// the given directories. Returns only with a fatal error.
 pub(super) async fn watch(caller: Client, replica: Replica, settings: Settings, folders: Vec<PathBuf>) -> String {
     let mut status = replica.watch();
     let mut was_compared = false;
     loop {
         if status.wait_for(|status| status.leader.is_some()).await.is_err() {
-            // The node is ending.
+            // The node is shutting down.
             return std::future::pending().await;
         }
         let urls = others(&settings, &status.borrow().clone());
@@ -108,7 +109,7 @@ pub(super) async fn watch(caller: Client, replica: Replica, settings: Settings, 
             }
             tracing::error!("{}", difference.told());
         }
-        // What nobody else has confirmed may be a mistake of this node.
+        // A secret that no other node has confirmed may be this node's mistake.
         let is_compared = is_alone || !group.is_empty();
         was_compared |= is_compared;
         let is_confirmed = is_compared && differences.is_empty();
@@ -130,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn the_one_that_differs_from_all_others_is_wrong() {
+    fn node_that_differs_from_all_others_is_wrong() {
         let own = with(&[("password.peppers.1", "a"), ("password.peppers.2", "b"), ("vault.key", "c")]);
         let same = BTreeMap::from([(1, own.clone()), (2, with(&[("password.peppers.1", "a")]))]);
         assert_eq!(compare(&own, &same), []);
@@ -140,7 +141,7 @@ mod tests {
             found.iter().map(|one| (one.setting.clone(), one.is_wrong_here(least))).collect::<Vec<_>>()
         };
         let (pepper, vault) = ("password.peppers.1".to_owned(), "vault.key".to_owned());
-        // Both others have another one; then only one has, and the third agrees with this node.
+        // First both other nodes differ; then one differs and the third agrees with this node.
         let both = BTreeMap::from([(1, other.clone()), (2, other.clone())]);
         assert_eq!(told(both, 2), [(pepper.clone(), true), (vault.clone(), true)]);
         assert_eq!(told(BTreeMap::from([(1, other), (2, own.clone())]), 1), [(pepper, false), (vault, false)]);

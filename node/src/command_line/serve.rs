@@ -1,4 +1,4 @@
-//! `mpss serve`: one node, one process.
+//! `mpss serve`: runs one node in this process.
 
 use std::net::TcpListener;
 use std::sync::Arc;
@@ -24,9 +24,9 @@ use super::{backup, known_secrets, secrets, waiting};
 use crate::node::{Listeners, Node, NodeError, NodeTls};
 use crate::telemetry::{LogTarget, NodeMetrics, start_logs};
 
-/// Grace period of a clean shutdown before the process ends all the same.
+/// Timeout of a graceful shutdown.
 const SHUTDOWN_MAX: Duration = Duration::from_secs(15);
-/// Time between two tries to write an audit line, and the time that a stop waits for its own.
+/// Retry interval for writing an audit record, and the timeout of the record at shutdown.
 const NOTE_PAUSE: Duration = Duration::from_secs(1);
 
 /// Hooks into the start of a node, for the development tools. The server itself passes `()`, which changes nothing.
@@ -44,7 +44,7 @@ pub trait Extension {
 
 impl Extension for () {}
 
-/// Runs the node until it is told to stop, or must.
+/// Runs the node until a stop signal or a fatal error.
 pub fn run(arguments: &ServeArguments, extension: &mut dyn Extension, printer: &mut Printer) -> Result<(), Failure> {
     if arguments.print_defaults {
         printer.text(Settings::default_toml());
@@ -61,7 +61,7 @@ pub fn run(arguments: &ServeArguments, extension: &mut dyn Extension, printer: &
         .build()
         .map_err(|error| Failure::start(format!("no threads: {error}")))?;
     let ended = runtime.block_on(serve(arguments, settings, extension, printer));
-    // Whatever still runs (a question to another province, say) is not waited for.
+    // Do not wait for remaining tasks, such as requests to other provinces.
     runtime.shutdown_background();
     ended
 }
@@ -123,7 +123,7 @@ async fn serve(
         why = other_secrets => Err(Failure::stopped(format!("node {number} of province {province} must not go on: {why}"))),
         signal = stop.wait() => {
             tracing::info!(signal, "stopping");
-            // Without a majority there is no log to write to.
+            // Without a quorum the record cannot be written.
             let _ = tokio::time::timeout(NOTE_PAUSE, note_event(node.context().clone(), "stop")).await;
             match tokio::time::timeout(SHUTDOWN_MAX, node.shutdown()).await {
                 Ok(()) => Ok(()),
@@ -133,7 +133,7 @@ async fn serve(
     }
 }
 
-/// Writes the audit line of a start or a stop, with the program's version, as soon as the province can.
+/// Writes the audit record of a start or stop, with the binary's version. Retries until it succeeds.
 async fn note_event(context: Context, event: &str) {
     let (act, who) = (format!("{NODE_EVENT}{event}"), format!("node:{}", context.number));
     let about = vec![

@@ -52,7 +52,7 @@ impl OperatorDoor {
         body_of(self.runtime.block_on(self.caller.send(std::slice::from_ref(&self.url), request))?)
     }
 
-    /// Prints the secret alone on standard output, for scripts, and what is true now on standard error.
+    /// Sends a write. Prints only the secret on standard output, for scripts, and the status on standard error.
     fn change(&self, method: &'static str, path: &str, body: &Value, printer: &mut Printer) -> Result<(), Failure> {
         let taken = self.send(&Request::new(method, path).json(body))?;
         if let Some(secret) = taken["secret"].as_str() {
@@ -71,7 +71,7 @@ pub(super) fn settings_of(config: &Path) -> Result<Settings, Failure> {
     Settings::load(Some(config), std::env::vars()).map_err(|error| Failure::usage(told(&error)))
 }
 
-/// One column for each JSON pointer.
+/// Builds a table with one column per JSON pointer.
 fn table(rows: &Value, columns: &[&str]) -> Table {
     fn cell(value: &Value) -> String {
         match value {
@@ -133,7 +133,7 @@ fn login(url: &str, province: ProvinceId, name: &str, printer: &mut Printer) -> 
         .ok_or_else(|| Failure::usage("no password and code were given"))?;
     let session =
         door.send(&Request::post("/v1/staff-sessions", json!({ "name": name, "password": password, "code": code })))?;
-    // A shell will run this line.
+    // A shell will evaluate this line.
     let quoted = |text: &str| format!("'{}'", text.replace('\'', ""));
     printer.line(format!(
         "export MPSS_URL={} MPSS_TOKEN={}",
@@ -163,7 +163,7 @@ fn person(door: &DoorArguments, action: &PersonSubcommand, printer: &mut Printer
     door.change(method, &format!("/v1/people/{path}"), &body, printer)
 }
 
-/// The node of these settings, asked with its own certificate.
+/// Returns a client of the configured node, authenticated with that node's certificate.
 fn own_node(config: &Path) -> Result<OperatorDoor, Failure> {
     let settings = settings_of(config)?;
     let runtime = client_runtime()?;

@@ -1,4 +1,4 @@
-//! The command line's way to the operator's door: TLS by the CA in `MPSS_CA`, and the credential in `MPSS_TOKEN`.
+//! The command line's link to the operator listener: TLS with the CA in `MPSS_CA`, and the credential in `MPSS_TOKEN`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,7 +20,7 @@ struct StaffLink {
     ca: String,
     /// Client certificate and key, from the file in `MPSS_CERTIFICATE`.
     own: Option<String>,
-    /// Each answer to a session renews it, so long work outlasts its 15 minutes.
+    /// Each response renews a session, so a long command can outlast its 15 minutes.
     token: Mutex<Option<String>>,
     last_failure: Arc<Mutex<String>>,
 }
@@ -44,8 +44,8 @@ impl NodeLink for PlainLink {
     }
 }
 
-/// A caller for nodes like the one at `url`. `MPSS_TOKEN` may have one credential for each province, with commas between;
-/// without `province` the first counts.
+/// Creates a client for `url`. `MPSS_TOKEN` may hold one credential per province, separated by commas; without
+/// `province` the first is used.
 pub(super) fn caller(url: &str, province: Option<ProvinceId>) -> Result<Client, Failure> {
     if url.starts_with("http://") {
         return Ok(Client::new(&pepper()[..32], Arc::new(PlainLink(sockets()))));

@@ -13,13 +13,13 @@ use super::exit::Failure;
 use super::printer::{Align, Paint, Printer, Table};
 use super::stop_signal::StopSignal;
 
-/// Asks, prints, and fails when something is wrong.
+/// Queries the nodes and prints their status. Fails if a check fails.
 pub(super) fn run(arguments: &StatusArguments, printer: &mut Printer) -> Result<(), Failure> {
     arguments.url.iter().try_for_each(|url| check_url(url))?;
     client_runtime()?.block_on(look(arguments, printer))
 }
 
-/// Refuses a `--url` that names no node.
+/// Rejects a `--url` that is not an HTTP or HTTPS URL.
 pub(super) fn check_url(url: &str) -> Result<(), Failure> {
     if !url.starts_with("http://") && !url.starts_with("https://") {
         return Err(Failure::usage(format!(
@@ -51,11 +51,11 @@ fn verdict(wrong: &[String]) -> Result<(), Failure> {
     if wrong.is_empty() { Ok(()) } else { Err(Failure::check(wrong.join("\n"))) }
 }
 
-/// One node as it was seen.
+/// The reported status of one node.
 #[derive(Debug, Clone, Default, Serialize)]
 struct Seen {
     url: String,
-    /// Why the node gives no status.
+    /// The error, if the node returned no status.
     error: Option<String>,
     province: String,
     node: u64,
@@ -66,14 +66,14 @@ struct Seen {
     committed: u64,
     applied: u64,
     snapshot: u64,
-    /// The state version in force there.
+    /// The active state version.
     state_version: Option<u64>,
-    /// The oldest and the newest that the node's program executes.
+    /// The oldest and newest state versions that the node's binary supports.
     state_versions: Option<(u64, u64)>,
     healthy: bool,
     /// Reason for being unhealthy.
     health: String,
-    /// Debits and credits as told, in yuan.
+    /// Reported debits and credits, in yuan.
     books: Option<(String, String)>,
     log_index: Option<u64>,
     digest: Option<String>,
@@ -82,7 +82,7 @@ struct Seen {
     group: Vec<(u64, String)>,
 }
 
-/// Polls the nodes that were named and the other nodes of their groups.
+/// Polls the given nodes and the other nodes of their groups.
 async fn look_once(arguments: &StatusArguments, caller: &Client) -> Vec<Seen> {
     let deadline = Duration::from_millis(arguments.deadline_ms);
     let named = arguments.url.iter().map(|url| (url.trim_end_matches('/').to_owned(), None));
@@ -92,7 +92,7 @@ async fn look_once(arguments: &StatusArguments, caller: &Client) -> Vec<Seen> {
         open.retain(|(url, _)| asked.insert(url.clone()));
         let looks = open.iter().map(|(url, expected)| look_at(caller, url, expected.as_ref(), deadline));
         for seen in futures::future::join_all(looks).await {
-            // One node may be reached by several names.
+            // One node may be reachable at several URLs.
             let place =
                 if seen.province.is_empty() { seen.url.clone() } else { format!("{}-{}", seen.province, seen.node) };
             if found.get(&place).is_none_or(|known: &Seen| known.error.is_some()) {
@@ -100,7 +100,7 @@ async fn look_once(arguments: &StatusArguments, caller: &Client) -> Vec<Seen> {
             }
         }
         if arguments.url.iter().any(|url| url.starts_with("https://")) {
-            // A group knows the public doors of its nodes, and not the operator's.
+            // A group knows only the public listeners of its nodes, not their operator listeners.
             break;
         }
         let of_groups = found
@@ -114,7 +114,7 @@ async fn look_once(arguments: &StatusArguments, caller: &Client) -> Vec<Seen> {
     found.into_values().collect()
 }
 
-/// One node; what is expected there is told of one that does not answer.
+/// Polls one node. `expected` identifies it if it is unreachable.
 async fn look_at(caller: &Client, url: &str, expected: Option<&(String, u64)>, deadline: Duration) -> Seen {
     let (cluster, ready, books) = tokio::join!(
         caller.probe(url, "/v1/cluster", deadline),
@@ -173,7 +173,7 @@ fn read_cluster(body: &Value) -> Seen {
     }
 }
 
-/// Everything that is not as it must be.
+/// Returns one message per problem.
 fn judge(nodes: &[Seen], lag_max: u64) -> Vec<String> {
     let mut wrong = Vec::new();
     let mut provinces: BTreeMap<&str, Vec<&Seen>> = BTreeMap::new();
@@ -254,7 +254,7 @@ fn print(arguments: &StatusArguments, nodes: &[Seen], wrong: &[String], printer:
 fn row(node: &Seen, all: &[Seen]) -> Vec<(String, Option<Paint>)> {
     if node.error.is_some() {
         let name = if node.province.is_empty() { "?".to_owned() } else { format!("{}-{}", node.province, node.node) };
-        // Why is said below, once.
+        // The error is printed below the table.
         let mut cells = vec![(name, None), (node.url.clone(), None), ("does not answer".to_owned(), Some(Paint::Bad))];
         cells.resize(12, (String::new(), None));
         return cells;
@@ -285,8 +285,7 @@ fn row(node: &Seen, all: &[Seen]) -> Vec<(String, Option<Paint>)> {
     ]
 }
 
-/// The version in force and what the node's program executes: `1 of 1 to 2`. A node from before there
-/// were versions says nothing.
+/// Formats the active state version and the supported range: `1 of 1 to 2`.
 fn state_version(node: &Seen) -> String {
     match (node.state_version, node.state_versions) {
         (Some(in_force), Some((oldest, newest))) => format!("{in_force} of {oldest} to {newest}"),
@@ -318,12 +317,12 @@ mod tests {
     }
 
     #[test]
-    fn a_healthy_province_is_healthy() {
+    fn healthy_province_has_no_problems() {
         assert_eq!(judge(&[node(1), node(2), node(3)], 10), Vec::<String>::new());
     }
 
     #[test]
-    fn everything_wrong_is_named() {
+    fn each_problem_is_reported() {
         let silent = Seen { url: "http://gone".into(), error: Some("refused".into()), ..Seen::default() };
         let cases = [
             (silent, "http://gone: refused"),
@@ -343,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn the_state_version_is_told_with_what_the_program_executes() {
+    fn state_version_shows_the_supported_range() {
         assert_eq!(state_version(&node(1)), "not told");
         let body = json!({
             "told_by": 1, "state_version": 1,

@@ -4,7 +4,7 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use super::exit::Failure;
 
-/// Listens from the moment it is made, so that a signal that comes while something starts is not lost.
+/// Receiver of shutdown signals. It listens from its creation, so a signal during startup is not lost.
 pub struct StopSignal {
     interrupt: tokio::signal::unix::Signal,
     terminate: tokio::signal::unix::Signal,
@@ -17,7 +17,7 @@ impl StopSignal {
         Ok(Self { interrupt: listen(SignalKind::interrupt())?, terminate: listen(SignalKind::terminate())? })
     }
 
-    /// Completes when someone wants the process to stop, and names the signal.
+    /// Waits for a shutdown signal and returns its name.
     pub async fn wait(&mut self) -> &'static str {
         tokio::select! {
             biased;

@@ -1,4 +1,4 @@
-//! Says in the log for whom a node waits that has no leader.
+//! Logs which nodes are missing while this node has no leader.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,14 +7,14 @@ use mpss_api_types::Client;
 use mpss_cluster::Replica;
 use mpss_config::Settings;
 
-/// Without a leader for so long: an election takes less.
+/// Time without a leader before the first report; longer than an election.
 const PATIENCE: Duration = Duration::from_secs(3);
-/// Between two looks at the others.
+/// Interval between reports.
 const PAUSE: Duration = Duration::from_secs(15);
-/// Timeout of one look.
+/// Timeout of the request to one node.
 const LOOK: Duration = Duration::from_secs(1);
 
-/// Looks on until the node ends.
+/// Runs until the node shuts down.
 pub(super) async fn explain(caller: Client, replica: Replica, settings: Settings) {
     let mut status = replica.watch();
     loop {
@@ -40,7 +40,7 @@ pub(super) async fn explain(caller: Client, replica: Replica, settings: Settings
     }
 }
 
-/// The other nodes of the group by number: as the group knows them, else as it is to be founded.
+/// Returns the URLs of the other voters, or of the other initial members if the group does not exist yet.
 pub(super) fn others(settings: &Settings, status: &mpss_cluster::ReplicaStatus) -> BTreeMap<u64, String> {
     let known = status.voters.iter().map(|(node, member)| (*node, member.http_url.clone()));
     let founders = settings.founders_by_number().into_iter().map(|(node, founder)| (node, founder.public_url.clone()));
@@ -48,7 +48,7 @@ pub(super) fn others(settings: &Settings, status: &mpss_cluster::ReplicaStatus) 
     all.into_iter().filter(|(node, _)| *node != settings.node.number).collect()
 }
 
-/// What keeps a node from being one of the group; nothing when it is there.
+/// Probes a node. Returns why it cannot be the expected member, or `None` if it is.
 async fn look(caller: &Client, settings: &Settings, node: u64, url: &str) -> Option<String> {
     let Ok(answer) = caller.probe(url, "/v1/cluster", LOOK).await else {
         return Some(format!("node {node} at {url} does not answer"));

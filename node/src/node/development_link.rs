@@ -1,4 +1,5 @@
-//! The link to the other nodes of a province in development mode, where `listen.public` has no TLS to show a certificate to.
+//! The link to the other nodes of a province in development mode, where `listen.public` has no TLS and thus no client
+//! certificates.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Announces this node to the national platform, and puts the directory of the state in force.
+//! Announces this node to the national platform, and applies the replicated directory to the peer links.
 
 use std::error::Error;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use mpss_routing::http::HttpPeers;
 
 use super::NodeTls;
 
-/// Time between two looks at the state; after a start the log brings the directory back.
+/// Poll interval of the state. After a restart, replaying the log restores the directory.
 const LOOK: Duration = Duration::from_secs(1);
 
 pub(super) fn keep(context: &Context, peers: Arc<HttpPeers>, tls: NodeTls) -> Task {
@@ -56,7 +56,7 @@ async fn keep_announced(context: &Context, tls: &NodeTls) {
 async fn announce(context: &Context, tls: &NodeTls) -> Result<(), Box<dyn Error + Send + Sync>> {
     let known = context.replica.read_linearizable(|state| state.directory().clone()).await?;
     let (status, settings) = (context.replica.watch().borrow().clone(), &context.settings);
-    // A node that was taken out of its group hears no leader, and so does not put itself back.
+    // A node that was removed from its group has no leader, so it does not announce itself again.
     let member = status
         .voters
         .get(&status.node)

@@ -1,4 +1,4 @@
-//! Listeners of a node: open when the node can work, closed first when it stops.
+//! The HTTP servers of a node. They start last and stop first.
 
 use std::sync::Arc;
 
@@ -20,13 +20,13 @@ use super::Listeners;
 /// HTTP services of a node, without sockets.
 #[derive(Debug, Clone)]
 pub struct Services {
-    /// Callers.
+    /// The public listener's router.
     pub public: Router,
-    /// Other provinces.
+    /// The inter-province router.
     pub peer: Router,
-    /// Pages for people, when the settings have them.
+    /// The subscriber portal, if configured.
     pub portal: Option<Router>,
-    /// Partners, staff and monitoring.
+    /// The routers for partners, staff and monitoring.
     proved: Vec<(Door, Router)>,
     in_flight: [InFlight; 3],
 }
@@ -61,28 +61,28 @@ impl Services {
         Self { public, peer, portal, proved, in_flight: [inside.in_flight(), provinces, sps_in_flight] }
     }
 
-    /// Requests being worked on now: callers', other provinces', and those of SPs at the ISAG.
+    /// Returns the requests in flight at the API, the inter-province API and the ISAG.
     #[must_use]
     pub fn requests_in_flight(&self) -> [usize; 3] {
         self.in_flight.each_ref().map(InFlight::count)
     }
 }
 
-/// The doors and the word that closes them.
+/// The running servers and their shutdown signal.
 pub(super) struct Doors {
     shutdown: watch::Sender<bool>,
     tasks: Vec<(TaskHandle, oneshot::Receiver<()>)>,
-    /// Renews the certificate.
+    /// The task that renews the certificate.
     keeper: Option<TaskHandle>,
 }
 
 impl Doors {
-    /// No doors: whoever started the node brings requests to its [`Services`].
+    /// Returns an empty set, for a node whose [`Services`] are called directly.
     pub(super) fn none() -> Self {
         Self { shutdown: watch::channel(false).0, tasks: Vec::new(), keeper: None }
     }
 
-    /// Opens them.
+    /// Starts a server on each listener.
     pub(super) fn open(context: &Context, services: Services, listeners: Listeners) -> Self {
         let (shutdown, shut) = watch::channel(false);
         let (tls, seams) = (listeners.tls, &context.seams);
@@ -109,7 +109,7 @@ impl Doors {
                 let (ended, end) = oneshot::channel();
                 let task = async move {
                     door.await;
-                    // Nobody waits when the node was killed.
+                    // The receiver is gone if the node was killed.
                     let _ = ended.send(());
                 };
                 (context.seams.spawner.spawn("door", Box::pin(task)), end)
@@ -120,19 +120,19 @@ impl Doors {
         Self { shutdown, tasks, keeper }
     }
 
-    /// Takes nothing new, and waits until what was taken is answered.
+    /// Stops accepting connections, and waits for the requests in flight.
     pub(super) async fn close(self) {
         self.shutdown.send_replace(true);
         if let Some(keeper) = self.keeper {
             keeper.abort();
         }
         for (_, end) in self.tasks {
-            // A door that is gone has ended too.
+            // An aborted server has also stopped.
             let _ = end.await;
         }
     }
 
-    /// Ends the doors at once.
+    /// Aborts all servers.
     pub(super) fn slam(self) {
         for task in self.tasks.into_iter().map(|(task, _)| task).chain(self.keeper) {
             task.abort();

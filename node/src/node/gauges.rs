@@ -1,5 +1,4 @@
-//! Gauges of a node: queue lengths, and provinces that count as unreachable. Set once in a while, because nobody looks
-//! more often.
+//! Periodically sampled gauges of a node: table sizes, queue lengths and unreachable provinces.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,12 +8,12 @@ use mpss_core::actors::tasks::Task;
 use mpss_core::context::Context;
 use mpss_domain::{Effect, EffectId};
 
-/// Pause between two looks.
+/// Minimum interval between samples.
 const PAUSE: Duration = Duration::from_secs(2);
-/// The same when a look takes long, as a multiple of that.
+/// The interval is at least this multiple of the time that a sample takes.
 const PAUSE_TIMES: u32 = 20;
 
-/// Starts setting the node's gauges; ends with the task.
+/// Starts sampling. Dropping the task stops it.
 pub(super) fn keep(context: &Context) -> Task {
     let here = context.clone();
     let work = async move {
@@ -54,7 +53,7 @@ async fn look(context: &Context) {
     for kind in Effect::NAMES {
         metrics::gauge!("mpss_outbox_rows", "kind" => *kind).set(waiting.get(kind).copied().unwrap_or(0));
     }
-    // An order is open while one of these waits for it.
+    // An order is open while one of these effects is pending for it.
     let open =
         ["deliver", "resolve", "reverse", "ask_confirmation"].iter().filter_map(|kind| waiting.get(kind)).sum::<u32>();
     metrics::gauge!("mpss_open_orders").set(open);
@@ -65,7 +64,7 @@ async fn look(context: &Context) {
     }
 }
 
-/// Rows of the outbox by kind, in slices, so that `apply` never waits long.
+/// Counts the outbox rows by kind. Reads in slices, so that `apply` is never blocked for long.
 async fn waiting(context: &Context) -> BTreeMap<&'static str, u32> {
     let mut counts = BTreeMap::new();
     let mut cursor = EffectId(0);

@@ -14,7 +14,7 @@ pub struct Listeners {
     pub public: TcpListener,
     /// Other provinces.
     pub peer: TcpListener,
-    /// The portals, when the settings have them.
+    /// The portals, if configured.
     pub portal: Option<TcpListener>,
     /// Partners, staff and monitoring, each with its name in `[listen]`; none in development mode.
     pub proved: Vec<(Door, &'static str, TcpListener)>,
@@ -23,10 +23,10 @@ pub struct Listeners {
 }
 
 impl Listeners {
-    /// Binds the addresses of the settings.
+    /// Binds the configured addresses.
     ///
     /// # Errors
-    /// Names the setting that is missing, or whose address cannot be had.
+    /// Names the setting that is missing, or whose address cannot be bound.
     pub fn bind(settings: &Settings) -> Result<Self, NodeError> {
         check_auth_mode(settings)?;
         let (tls, listen) = (NodeTls::open(settings)?, &settings.listen);

@@ -1,4 +1,4 @@
-//! Clients of what stands outside, as the settings name them. Settings are checked when they are loaded.
+//! Construction of the clients of external systems. The settings were validated when they were loaded.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,7 +28,7 @@ use mpss_secrets::card_cipher::CardCipher;
 
 use super::{NodeError, NodeTls};
 
-/// The ways that the settings name.
+/// Creates the configured payment rails.
 fn rails(settings: &Settings, seams: &Seams) -> Result<Rails, NodeError> {
     let rails = &settings.rails;
     let mut made = Rails::default();
@@ -78,10 +78,10 @@ fn rails(settings: &Settings, seams: &Seams) -> Result<Rails, NodeError> {
     Ok(made)
 }
 
-/// The links that the settings name.
+/// Creates the configured clients.
 ///
 /// # Errors
-/// [`StartupError::Io`] when the machine can not make an HTTP client.
+/// [`StartupError::Io`] if an HTTP client cannot be created.
 pub(super) fn outside(
     settings: &Settings,
     seams: &Seams,
@@ -119,8 +119,7 @@ pub(super) fn outside(
     ))
 }
 
-/// Whoever takes texts and tells what becomes of each, when the settings name somebody: an SMS centre that speaks
-/// SMPP, or the ISAG.
+/// Returns the factory of the SMS link with delivery receipts, if one is configured: the ISAG, or an SMSC over SMPP.
 fn centre_of(settings: &Settings) -> Result<Option<OpenCentre>, reqwest::Error> {
     if settings.isag_texts.is_used() {
         let options = IsagTextOptions::of(&settings.isag_texts);

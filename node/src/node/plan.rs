@@ -1,4 +1,4 @@
-//! The first number plan of a province: put in force by whoever leads while the state has none.
+//! The initial number plan of a province. The leader proposes it while the state has none.
 
 use std::time::Duration;
 
@@ -10,11 +10,10 @@ use mpss_routing::{national_plan, parse_plan_bytes, parse_portability_bytes};
 
 use super::NodeError;
 
-/// Pause before a plan that was not taken is proposed again.
+/// Backoff after a failed proposal.
 const PAUSE: Duration = Duration::from_millis(500);
 
-/// The plan that the settings name: a file, or the national table that the program carries, and with it the numbers
-/// ported to another operator.
+/// Loads the configured plan, or else the built-in national one, with the numbers ported to other operators.
 pub(super) async fn plan_to_found_with(settings: &Settings) -> Result<NumberPlan, NodeError> {
     let named = &settings.number_plan;
     let mut plan = match read("number_plan.file", &named.file).await? {
@@ -35,7 +34,7 @@ async fn read(setting: &'static str, path: &str) -> Result<Option<Vec<u8>>, Node
     tokio::fs::read(path).await.map(Some).map_err(unreadable)
 }
 
-/// Starts a task that ends as soon as a plan is in force, whoever put it there.
+/// Starts a task that installs `plan`. It ends once any plan is active.
 pub(super) fn keep_founded(context: &Context, plan: NumberPlan) {
     let task = found(context.clone(), plan);
     context.seams.spawner.spawn("number plan", Box::pin(task));

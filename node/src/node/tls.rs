@@ -1,4 +1,4 @@
-//! Mutual TLS of a node as its settings name it, and the task that keeps it fresh.
+//! The TLS configuration of a node, and the task that renews its certificate.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,13 +20,13 @@ use super::NodeError;
 use super::development_link::DevelopmentLink;
 use super::signing_link::SigningLink;
 
-/// Time between two looks at `tls.dir`.
+/// Poll interval of `tls.dir`.
 const REFRESH_INTERVAL: Duration = Duration::from_mins(1);
-/// The end of the province's CA is logged daily from so many days before it.
+/// A warning is logged daily from this many days before the province's CA expires.
 const WARNING_DAYS: i64 = 180;
 const NO_CLIENTS: (ClientKind, ClientCertificate) = (ClientKind::Channel, ClientCertificate::Off);
 
-/// A node's credentials; by default none, and everything in the clear. Cheap to clone.
+/// A node's TLS credentials. The default has none, so all traffic is plaintext. Cheap to clone.
 #[derive(Debug, Clone, Default)]
 pub struct NodeTls {
     credentials: Option<Arc<Credentials>>,
@@ -51,7 +51,7 @@ impl NodeTls {
         Ok(Self { credentials: Some(credentials), renew: Arc::default(), development_node })
     }
 
-    /// The handshake of replication.
+    /// Returns the handshake of the Raft listener.
     #[must_use]
     pub fn with_replicas(&self, settings: &Settings) -> Arc<dyn Handshake> {
         match self.credentials.clone() {
@@ -60,17 +60,17 @@ impl NodeTls {
         }
     }
 
-    /// The handshake of the door for provinces.
+    /// Returns the handshake of the inter-province listener.
     pub(super) fn with_provinces(&self, settings: &Settings) -> Option<Arc<dyn Handshake>> {
         Some(Arc::new(TlsDoor::for_provinces(self.credentials.clone()?, bounds(settings))))
     }
 
-    /// The handshake of a door for callers.
+    /// Returns the handshake of an API listener.
     pub(super) fn with_callers(&self, settings: &Settings, door: Door) -> Option<Arc<dyn Handshake>> {
         Some(Arc::new(self.callers_door(settings, door)?))
     }
 
-    /// The handshake of the subscribers' portal, whose browsers are never asked for a certificate.
+    /// Returns the handshake of the subscriber portal, which never requests a client certificate.
     pub(super) fn with_browsers(&self, settings: &Settings) -> Option<Arc<dyn Handshake>> {
         Some(Arc::new(CallersDoor { clients: NO_CLIENTS, ..self.callers_door(settings, Door::Public)? }))
     }
@@ -93,7 +93,7 @@ impl NodeTls {
         Some(Arc::new(OwnCertificates(self.credentials.clone()?)))
     }
 
-    /// True when the doors for callers speak TLS.
+    /// Returns `true` if the API listeners use TLS.
     #[must_use]
     pub const fn is_for_callers(&self) -> bool {
         self.credentials.is_some() && self.development_node.is_none()
@@ -111,13 +111,13 @@ impl NodeTls {
         }
     }
 
-    /// The revocation list in force.
+    /// Returns the active revocation list.
     pub(super) fn list(&self) -> Revoked {
         let answer = self.credentials.as_ref().and_then(|credentials| credentials.answer());
         answer.map(|answer| Revoked { number: answer.revoked.number, pem: answer.revoked.to_pem() }).unwrap_or_default()
     }
 
-    /// Puts the directory's list in force, when it is the root's and newer.
+    /// Activates the directory's revocation list if the root signed it and it is newer.
     pub(super) fn offer_list(&self, list: &Revoked) {
         if list.number > self.list().number
             && self.credentials.as_ref().is_some_and(|known| known.offer_list(&list.pem))
@@ -126,14 +126,15 @@ impl NodeTls {
         }
     }
 
-    /// Has the files read and a new certificate issued now.
+    /// Reloads the files and issues a new certificate now.
     pub fn renew(&self) {
         self.renew.notify_one();
     }
 
-    /// Refreshes the credentials for as long as the node runs. Reads files, so it needs a thread of its own.
+    /// Refreshes the credentials while the node runs. Does blocking file I/O, so it needs a dedicated thread.
     pub(super) fn keep_fresh(self, clock: Arc<dyn Clock>) -> impl Future<Output = ()> {
-        // Registered here: in the demo only the node's own threads know whose metrics they count.
+        // Registered before the task moves to its thread: in the demo, only a node's own threads record to that node's
+        // metrics.
         let ends = ["node", "province"].map(|of| metrics::gauge!("mpss_tls_certificate_end_seconds", "of" => of));
         let (list, unusable) =
             (metrics::gauge!("mpss_tls_revocation_list"), metrics::gauge!("mpss_tls_files_unusable"));
@@ -170,7 +171,7 @@ impl NodeTls {
         }
     }
 
-    /// True when `tls.dir` is set.
+    /// Returns `true` if `tls.dir` is set.
     #[must_use]
     pub const fn is_on(&self) -> bool {
         self.credentials.is_some()
@@ -202,7 +203,7 @@ impl Certificates for OwnCertificates {
     }
 
     fn import_list(&self, list: &str) -> Result<(), String> {
-        // A refresh drops all pooled connections, which no province may bring about at will.
+        // A refresh drops all pooled connections, so another province must not be able to trigger one at will.
         if self.0.offer_list(list) { self.change(|folder, _| folder.import_list(list)) } else { Ok(()) }
     }
 }

@@ -4,15 +4,15 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-/// A moment in a backup.
+/// A restore point.
 #[derive(Debug, Args)]
 #[group(multiple = false)]
 pub struct PointArguments {
-    /// Everything up to this time, with its offset: 2026-12-01T10:00:00+08:00
+    /// Stop at this time, given with its UTC offset: 2026-12-01T10:00:00+08:00
     #[arg(long, value_name = "TIME")]
     pub to: Option<String>,
 
-    /// Everything up to this log entry
+    /// Stop at this log index
     #[arg(long, value_name = "INDEX")]
     pub to_entry: Option<u64>,
 }
@@ -20,43 +20,43 @@ pub struct PointArguments {
 /// Subcommands of `mpss backup`.
 #[derive(Debug, clap::Subcommand)]
 pub enum BackupSubcommand {
-    /// Read a backup whole and say how far it reaches
+    /// Read a whole backup and print its last log entry
     ///
-    /// Builds the state in memory, compares its digests and checks every row. Exits 0 when all of it is good.
+    /// Rebuilds the state in memory, compares its digests and checks every row. Exits 0 if the backup is valid.
     Verify(VerifyArguments),
 }
 
-/// A backup, read whole.
+/// Arguments of `mpss backup verify`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
   mpss backup verify --from /backup/44-1-5f0c2d7e91a3b846
   mpss backup verify --from /backup/44-1-5f0c2d7e91a3b846 --to 2026-12-01T10:00:00+08:00")]
 pub struct VerifyArguments {
-    /// Folder of the backup, or data folder of a replica that has ended
+    /// Backup directory, or the data directory of a stopped replica
     #[arg(long, value_name = "DIR")]
     pub from: PathBuf,
 
-    /// Its last moment unless an earlier one is named.
+    /// The restore point; by default the end of the backup.
     #[command(flatten)]
     pub point: PointArguments,
 }
 
-/// A new group from a backup.
+/// Arguments of `mpss restore`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Example:
   mpss restore --from /backup/44-1-5f0c2d7e91a3b846 --config node-1.toml --to 2026-12-01T10:00:00+08:00")]
 pub struct RestoreArguments {
-    /// Folder of the backup, or data folder of a replica that has ended
+    /// Backup directory, or the data directory of a stopped replica
     #[arg(long, value_name = "DIR")]
     pub from: PathBuf,
 
-    /// Settings of the founder whose data folder is filled
+    /// Configuration of the initial member whose data directory is filled
     #[arg(long, value_name = "FILE")]
     pub config: PathBuf,
 
-    /// Its last moment unless an earlier one is named.
+    /// The restore point; by default the end of the backup.
     #[command(flatten)]
     pub point: PointArguments,
 }

@@ -1,4 +1,4 @@
-//! Arguments of the commands about people, tokens, channels, acts and the audit log.
+//! Arguments of the commands for staff users, tokens, channels, permissions and the audit log.
 
 use std::path::PathBuf;
 
@@ -6,22 +6,22 @@ use clap::{Args, Subcommand};
 use jiff::Timestamp;
 use mpss_domain::ProvinceId;
 
-/// The door that a command asks.
+/// The node that a command connects to.
 #[derive(Debug, Args)]
 pub struct DoorArguments {
-    /// Operator's door of a node, as https://host:port; MPSS_TOKEN has the session or token, MPSS_CA the
-    /// file of the CA
+    /// Operator listener of a node, as https://host:port; MPSS_TOKEN holds the session or token, MPSS_CA the path of
+    /// the CA certificate
     #[arg(long, value_name = "URL", env = "MPSS_URL", hide_env_values = true, global = true)]
     #[allow(rustdoc::bare_urls, reason = "help text")]
     pub url: Option<String>,
 }
 
-/// Commands of staff.
+/// Subcommands for staff.
 #[derive(Debug, Subcommand)]
 pub enum StaffSubcommand {
-    /// Print the table of acts: who begins each, and who approves it
+    /// Print the permission table: the roles that initiate and approve each operation
     Acts {
-        /// Only acts that this role begins or approves
+        /// Only permissions that this role initiates or approves
         #[arg(long)]
         role: Option<String>,
         /// Print JSON
@@ -30,11 +30,11 @@ pub enum StaffSubcommand {
     },
     /// Sign in for 15 minutes: eval "$(mpss login URL --province 44 --name mei)"
     ///
-    /// Asks for password and one-time code, or reads them as two lines from standard input. MPSS_CA names the
-    /// file of the CA: root.pem, or the province's 44.pem. With your certificate in the file MPSS_CERTIFICATE, leave the code
-    /// empty.
+    /// Prompts for the password and one-time code, or reads them as two lines from standard input. MPSS_CA is the path
+    /// of the CA certificate: root.pem, or the province's 44.pem. If MPSS_CERTIFICATE is the path of your client
+    /// certificate, leave the code empty.
     Login {
-        /// Operator's door of a node
+        /// Operator listener of a node
         url: String,
         /// The node's province
         #[arg(long)]
@@ -43,18 +43,18 @@ pub enum StaffSubcommand {
         #[arg(long)]
         name: String,
     },
-    /// Add, list and suspend people
+    /// Add, list and suspend staff users
     Person {
-        /// The node to ask
+        /// The node to connect to
         #[command(flatten)]
         door: DoorArguments,
         /// The action
         #[command(subcommand)]
         action: PersonSubcommand,
     },
-    /// Make, list and end the tokens of scripts and channels
+    /// Create, list and revoke the tokens of scripts and channels
     Token {
-        /// The node to ask
+        /// The node to connect to
         #[command(flatten)]
         door: DoorArguments,
         /// The action
@@ -63,7 +63,7 @@ pub enum StaffSubcommand {
     },
     /// Export, verify and search the audit log
     Audit {
-        /// The node to ask
+        /// The node to connect to
         #[command(flatten)]
         door: DoorArguments,
         /// The action
@@ -72,7 +72,7 @@ pub enum StaffSubcommand {
     },
 }
 
-/// A person and their roles.
+/// A staff user and their roles.
 #[derive(Debug, Args)]
 pub struct GrantArguments {
     /// The sign-in name
@@ -80,115 +80,115 @@ pub struct GrantArguments {
     /// A role; may be repeated
     #[arg(long, required = true)]
     pub role: Vec<String>,
-    /// The SP of the role sp
+    /// The user's SP, for the role sp
     #[arg(long, value_name = "ID")]
     pub sp: Option<String>,
-    /// The person's own phone number, about which they cannot decide
+    /// The user's own phone number; the user cannot decide requests about it
     #[arg(long)]
     pub msisdn: Option<String>,
-    /// Subject (sub) of their account at the company's sign-in
+    /// Subject (sub) of the user's single sign-on account
     #[arg(long, value_name = "SUB")]
     pub company_account: Option<String>,
 }
 
-/// `mpss person`.
+/// Subcommands of `mpss person`.
 #[derive(Debug, Subcommand)]
 pub enum PersonSubcommand {
-    /// Add a person, and print their invitation
+    /// Add a staff user and print their invitation
     Add(GrantArguments),
-    /// Replace a person's roles, number and company account
+    /// Replace a user's roles, phone number and single sign-on account
     Role(GrantArguments),
-    /// End a person's factors or suspension, and print a new invitation
+    /// Reset a user's credentials or lift their suspension, and print a new invitation
     Invite {
         /// The sign-in name
         name: String,
     },
-    /// Take all rights from a person, at once
+    /// Revoke all permissions of a user immediately
     Suspend {
         /// The sign-in name
         name: String,
     },
-    /// List all people
+    /// List all staff users
     List,
     /// On a node, without signing in: invite one of the first two security officers
     ///
-    /// Run on two nodes within ten minutes, it invites anybody anew who is locked out.
+    /// If run on two nodes within ten minutes, it issues a new invitation for any user who is locked out.
     #[command(visible_alias = "first")]
     Recover {
         /// The sign-in name
         name: String,
-        /// Settings of this node
+        /// This node's configuration file
         #[arg(long, value_name = "FILE")]
         config: PathBuf,
     },
 }
 
-/// Name and bounds of a token.
+/// Name and restrictions of a token.
 #[derive(Debug, Args)]
 pub struct TokenArguments {
-    /// Its name
+    /// Name of the token
     pub name: String,
-    /// Its validity
+    /// Validity, in days
     #[arg(long, default_value_t = 90)]
     pub days: u16,
-    /// An address or network that it may come from; may be repeated
+    /// An address or network from which the token may be used; may be repeated
     #[arg(long, value_name = "CIDR")]
     pub from: Vec<String>,
 }
 
-/// `mpss token`.
+/// Subcommands of `mpss token`.
 #[derive(Debug, Subcommand)]
 pub enum TokenSubcommand {
-    /// Make a token for a script, and print it once
+    /// Create a token for a script and print it once
     Make {
-        /// Name and bounds
+        /// Name and restrictions
         #[command(flatten)]
         token: TokenArguments,
-        /// A role of your own; may be repeated
+        /// A role that you hold; may be repeated
         #[arg(long, required = true)]
         role: Vec<String>,
     },
-    /// Set a channel, and print its new token once
+    /// Create or update a channel and print its new token once
     Channel {
-        /// Name and bounds
+        /// Name and restrictions
         #[command(flatten)]
         token: TokenArguments,
-        /// Makes it an agent, which tops up so much in cash a day
+        /// Make the channel an agent with this daily limit for cash top-ups
         #[arg(long, value_name = "YUAN")]
         daily_ceiling: Option<String>,
     },
-    /// End a token, at once
+    /// Revoke a token immediately
     End {
-        /// Its name
+        /// Name of the token
         name: String,
     },
     /// List all tokens, with their last use
     List,
 }
 
-/// `mpss audit`.
+/// Subcommands of `mpss audit`.
 #[derive(Debug, Subcommand)]
 pub enum AuditSubcommand {
-    /// Write lines, checkpoint, keys and proof into a new folder
+    /// Export audit records, checkpoint, keys and proof to a new directory
     Export {
-        /// The folder
+        /// Output directory
         dir: PathBuf,
-        /// From this time on, with its offset; without it, from the first line
+        /// Start at this time, given with its UTC offset; by default at the first record
         #[arg(long, value_name = "TIME")]
         from: Option<Timestamp>,
-        /// Up to the first checkpoint after this time; without it, to the newest
+        /// Stop at the first checkpoint after this time; by default at the newest
         #[arg(long, value_name = "TIME")]
         to: Option<Timestamp>,
     },
-    /// Verify an export, without a node or a network
+    /// Verify an export, offline
     Verify {
-        /// The folder
+        /// Directory of the export
         dir: PathBuf,
-        /// Key of a province that must have signed, as its own `mpss audit key` prints it; may be repeated
+        /// Key of a province that must have signed, as printed by its `mpss audit key`; may be repeated
         #[arg(long, value_name = "KEY")]
         witness: Vec<String>,
     },
-    /// Print the lines about one subscriber
+    /// Print the audit records about one subscriber
     Find {
         /// The subscriber's number
         #[arg(long)]
@@ -196,7 +196,7 @@ pub enum AuditSubcommand {
     },
     /// Print the public key with which this province signs and cosigns
     Key {
-        /// Settings of a node
+        /// A node's configuration file
         #[arg(long, value_name = "FILE")]
         config: PathBuf,
     },

@@ -1,11 +1,11 @@
-//! `mpss audit`. An export is a folder of four files:
+//! `mpss audit`. An export is a directory of four files:
 //!
-//! | file | holds |
+//! | file | content |
 //! |---|---|
-//! | `lines.jsonl` | the lines, up to the checkpoint's size |
+//! | `lines.jsonl` | the audit records, up to the checkpoint's size |
 //! | `checkpoints` | that checkpoint, a signed note |
-//! | `keys.pem` | the keys of its signatures, as the exporter has them |
-//! | `proof` | size and edge of the tree before the first line; then the hash of each line, by which a wrong one is named |
+//! | `keys.pem` | the keys of its signatures, as known to the exporting node |
+//! | `proof` | size and right edge of the tree before the first record, then the hash of each record, to locate a wrong one |
 
 use std::fs::File;
 use std::io::{BufWriter, Write};
@@ -89,12 +89,12 @@ fn each_line(
     Ok(())
 }
 
-/// The time of a line, as it is written.
+/// Returns the `at` field of an audit record.
 fn time_of(line: &[u8]) -> String {
     serde_json::from_slice::<serde_json::Value>(line).unwrap_or_default()["at"].as_str().unwrap_or_default().to_owned()
 }
 
-/// The first checkpoint after `to`, else the newest.
+/// Returns the first checkpoint after `to`, or else the newest.
 fn checkpoint(door: &OperatorDoor, to: Option<Timestamp>) -> Result<Checkpoint, Failure> {
     let mut last: Option<Checkpoint> = None;
     loop {

@@ -1,5 +1,5 @@
-//! Verification of an export from its files alone: signatures, then the hashes against the signed root, then each line against
-//! its hash.
+//! Offline verification of an audit export: the signatures, then the hashes against the signed root, then each record
+//! against its hash.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader};
@@ -9,7 +9,7 @@ use hex::FromHex;
 use mpss_domain::audit::tree::{Hash, Tree, leaf};
 use mpss_secrets::checkpoint::{Head, VerifierKey};
 
-/// One sentence on a good export; else its first fault.
+/// Returns a summary of a valid export, or its first fault.
 pub(super) fn verify(dir: &Path, trusted: &[VerifierKey]) -> Result<String, String> {
     let unreadable = |name: &str, error: std::io::Error| format!("{}: {error}", dir.join(name).display());
     let read = |name| std::fs::read_to_string(dir.join(name)).map_err(|error| unreadable(name, error));

@@ -1,4 +1,4 @@
-//! `mpss ca` and `mpss join`: the files by which nodes and provinces know each other.
+//! `mpss ca` and `mpss join`: the certificates by which nodes and provinces authenticate each other.
 
 use std::path::Path;
 
@@ -16,7 +16,7 @@ pub(super) mod province;
 mod root;
 mod rotate;
 
-/// `mpss ca show` fails for a certificate that has fewer days left.
+/// `mpss ca show` fails for a certificate that expires within this many days.
 const SOON_DAYS: i64 = 14;
 
 impl From<TlsError> for Failure {
@@ -25,14 +25,14 @@ impl From<TlsError> for Failure {
     }
 }
 
-/// Carries out `mpss ca`.
+/// Runs `mpss ca`.
 pub(super) fn run(subcommand: &CaSubcommand, printer: &mut Printer) -> Result<(), Failure> {
     match subcommand {
         CaSubcommand::Init { nation, root } => root::init(nation, root, printer),
         CaSubcommand::Request { province, dir } => province::request(*province, dir, printer),
         CaSubcommand::Sign { requests, days, yes, root } => root::sign(requests, *days, *yes, root, printer),
         CaSubcommand::Show { file: Some(file), .. } => show(&folder::read(file, Certificate::all_in)?, 0, printer),
-        // A node renews its own with ten days left.
+        // Skip the node's own certificate, which it renews ten days before expiry.
         CaSubcommand::Show { file: None, node, config } => show(&of_node(node.as_deref(), config)?, 1, printer),
         CaSubcommand::Rotate { province, config } => rotate::run(*province, config, printer),
         CaSubcommand::Person(ask) => province::client(ClientKind::Person, ask, printer),
@@ -69,7 +69,7 @@ fn describe(certificate: &Certificate, printer: &mut Printer) {
     printer.line(format!("{subject}, by {issuer}, until {}\n  SHA-256 {fingerprint}", last_day(certificate)));
 }
 
-/// In UTC.
+/// Returns the expiry date in UTC.
 fn last_day(certificate: &Certificate) -> String {
     let end = Timestamp::from_second(certificate.not_after).unwrap_or(Timestamp::MAX).to_string();
     end.split('T').next().unwrap_or_default().to_owned()

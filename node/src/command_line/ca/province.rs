@@ -1,4 +1,4 @@
-//! The commands of a province: its request to the root, and the files that come back.
+//! CA commands that run in a province: its signing request, and the installation of the root's files.
 
 use std::path::{Path, PathBuf};
 
@@ -16,7 +16,7 @@ use crate::command_line::{Failure, Printer};
 
 const TAKES_EFFECT: &str = "A running node takes it within a minute, or at SIGHUP.";
 
-/// Writes key and request into `dir`.
+/// Writes the CA key and its signing request to `dir`.
 pub(crate) fn request(province: ProvinceId, dir: &Path, printer: &mut Printer) -> Result<(), Failure> {
     let folder = Folder::new(dir, province);
     let age = if folder.key.exists() {
@@ -27,7 +27,7 @@ pub(crate) fn request(province: ProvinceId, dir: &Path, printer: &mut Printer) -
     };
     let (key, request) = (folder.read_key()?, folder.key.with_extension("request"));
     write(&request, &key.request()?)?;
-    // By this callers know the province's nodes while it has no nation.
+    // Callers use this trust anchor until the province joins a nation.
     write(&folder.key.with_extension("pem"), &key.anchor(jiff::Timestamp::now().as_second())?.to_pem())?;
     printer.line(format!("{} ({age}): the secret key of the province's CA, for all its nodes.", folder.key.display()));
     printer.line(format!("{}: for the national root to sign, if the province is to join others.", request.display()));
@@ -35,7 +35,7 @@ pub(crate) fn request(province: ProvinceId, dir: &Path, printer: &mut Printer) -
     Ok(())
 }
 
-/// Carries out `mpss join nation`.
+/// Runs `mpss join nation`.
 pub(crate) fn join(
     file: &Path,
     root: Option<&str>,
@@ -66,7 +66,8 @@ pub(crate) fn join(
     Ok(())
 }
 
-/// Hands answer and key to each member. The client trusts no revoked CA, so no thief of one is handed the new key.
+/// Sends the chain and key to each member. The client trusts no revoked CA, so a holder of a stolen key never receives
+/// the new one.
 pub(super) fn install_everywhere(
     group: &Group,
     answer: &Answer,
@@ -93,7 +94,7 @@ pub(super) fn install_everywhere(
     Ok(())
 }
 
-/// Carries out `mpss ca person` and `mpss ca channel`.
+/// Runs `mpss ca person` and `mpss ca channel`.
 pub(super) fn client(kind: ClientKind, ask: &ClientArguments, printer: &mut Printer) -> Result<(), Failure> {
     let key = folder_of(&ask.config)?.1.read_key()?;
     let issue = |request: Option<&str>| key.issue_to_client(kind, &ask.name, request, (now(), ask.days));
@@ -112,7 +113,7 @@ pub(super) fn client(kind: ClientKind, ask: &ClientArguments, printer: &mut Prin
     Ok(())
 }
 
-/// Carries out `mpss ca crl import`.
+/// Runs `mpss ca crl import`.
 pub(super) fn import_list(file: &Path, config: &Path, printer: &mut Printer) -> Result<(), Failure> {
     let (_, folder) = folder_of(config)?;
     let answer = read(file, |list| folder.import_list(list))?;

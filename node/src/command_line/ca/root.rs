@@ -1,4 +1,4 @@
-//! The commands of the machine that keeps the national root.
+//! CA commands that run on the machine with the national root.
 
 use std::path::PathBuf;
 
@@ -16,7 +16,7 @@ use crate::command_line::{Failure, Printer};
 const CERTIFICATE: &str = "root.pem";
 const KEY: &str = "root.key";
 const LIST: &str = "revoked.crl";
-/// Every CA that was signed: only these can be revoked.
+/// File with every signed CA certificate. Only these can be revoked.
 const ISSUED: &str = "issued.pem";
 
 pub(super) fn init(nation: &str, at: &RootArguments, printer: &mut Printer) -> Result<(), Failure> {
@@ -66,7 +66,7 @@ pub(super) fn sign(
             continue;
         }
         let answer = root.sign(request, now(), days)?;
-        // Noted before it is handed out, so that there is none that cannot be revoked.
+        // Record the certificate before it is handed out, so that every issued one can be revoked.
         issued.push(answer.ca.clone());
         write(&at.dir.join(ISSUED), &issued.iter().map(Certificate::to_pem).collect::<String>())?;
         let path = file.with_extension("answer");
@@ -113,7 +113,7 @@ pub(super) fn revoke(
     Ok(())
 }
 
-/// The root, and all CAs that it has signed.
+/// Decrypts the root key. Returns the root and all CA certificates that it has signed.
 fn unlock(at: &RootArguments) -> Result<(Root, Vec<Certificate>), Failure> {
     let certificate = read(&at.dir.join(CERTIFICATE), Certificate::all_in)?.swap_remove(0);
     let revoked = read(&at.dir.join(LIST), |text| RevocationList::from_pem(text, &certificate))?;

@@ -1,5 +1,5 @@
-//! `mpss ca rotate`: a new CA beside the old one, then the end of the old one. The root is offline and has to sign both, so
-//! the command is run three times; the files in `next` below `tls.dir` say how far it has come.
+//! `mpss ca rotate`: installs a new CA next to the old one, then revokes the old one. The offline root must sign both
+//! steps, so the command runs three times. The files in `next` below `tls.dir` record its progress.
 
 use std::path::Path;
 
@@ -43,7 +43,7 @@ pub(super) fn run(province: ProvinceId, config: &Path, printer: &mut Printer) ->
     }
 
     let (key, old) = (next.read_key()?.to_pem(), read(&old, Certificate::all_in)?.swap_remove(0));
-    // Nothing is written for a province that does not run; the second client has the new key.
+    // Fail before writing if the province is not running. The second client uses the new key.
     Group::of(&settings)?;
     let mut answer = read(&next.answer, |text| folder.install(text, Some(&key), now()))?;
     let group = Group::of(&settings)?;
@@ -70,7 +70,7 @@ pub(super) fn run(province: ProvinceId, config: &Path, printer: &mut Printer) ->
     Ok(())
 }
 
-/// Sends `list` to each node of each other province, under a certificate of the new CA.
+/// Sends `list` to each node of each other province, using a certificate of the new CA.
 fn show_to_provinces(
     settings: &Settings,
     list: &RevocationList,

@@ -7,9 +7,9 @@ use jiff::Timestamp;
 /// The two provinces of a comparison.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Side {
-    /// The one that was named.
+    /// The province given by `--url`.
     Here,
-    /// The other one.
+    /// The other province.
     There,
 }
 
@@ -20,7 +20,7 @@ pub(super) struct Posting {
     pub(super) at: Timestamp,
     /// Change of the claim on the other side, in fen.
     pub(super) amount: i128,
-    /// True when it was booked after the trial balance of its side was taken.
+    /// `true` if it was booked after its side's trial balance was read.
     pub(super) is_late: bool,
 }
 
@@ -33,14 +33,14 @@ pub(super) struct Item {
     pub(super) there: i128,
     /// Status of the order of an open item; empty for transfers and awards.
     pub(super) status: String,
-    /// Its part in the difference between the two trial balances.
+    /// The item's share of the difference between the two trial balances.
     in_balances: i128,
 }
 
 /// The items between two provinces.
 #[derive(Debug)]
 pub(super) struct Items {
-    /// Items whose last posting is older are not judged: their other half may not have been read.
+    /// Items whose last posting is older are not compared: their other half may not have been read.
     since: Timestamp,
     /// Sum of the claims of both sides by their trial balances, in fen.
     difference: i128,
@@ -68,17 +68,18 @@ impl Items {
         self.by_reference.entry(reference).or_default().status = status;
     }
 
-    /// The items since the moment asked for.
+    /// Returns the items with a posting at or after `since`.
     pub(super) fn judged(&self) -> impl Iterator<Item = (&String, &Item)> {
         self.by_reference.iter().filter(|(_, item)| item.at >= self.since)
     }
 
-    /// Items that differed in the trial balances and still do. What has been evened out since was in flight.
+    /// Returns the items that differed in the trial balances and still do. An item that has balanced since was in
+    /// flight.
     pub(super) fn open(&self) -> impl Iterator<Item = (&String, &Item)> {
         self.judged().filter(|(_, item)| item.in_balances != 0 && item.here + item.there != 0)
     }
 
-    /// The part of the difference that no item explains, in fen: it is older.
+    /// Returns the part of the difference that predates `since`, in fen.
     pub(super) fn unexplained(&self) -> i128 {
         self.difference - self.judged().map(|(_, item)| item.in_balances).sum::<i128>()
     }
@@ -89,7 +90,7 @@ mod tests {
     use super::Side::{Here, There};
     use super::*;
 
-    /// Open references and the unexplained rest, since second 100; the trial balances are of second 200.
+    /// Returns the open references and the unexplained rest since second 100. The trial balances are from second 200.
     fn compare(difference: i128, postings: &[(Side, &str, i64, i128)]) -> (Vec<String>, i128) {
         let time = |second| Timestamp::from_second(second).expect("a time");
         let mut items = Items::new(time(100), difference);
@@ -100,18 +101,18 @@ mod tests {
     }
 
     #[test]
-    fn differences_that_cancel_in_the_sum_are_both_named() {
+    fn offsetting_differences_are_both_reported() {
         let postings = [(There, "a", 110, 5), (There, "b", 120, -5), (Here, "c", 130, 7), (There, "c", 130, -7)];
         assert_eq!(compare(0, &postings), (vec!["a".into(), "b".into()], 0));
     }
 
     #[test]
-    fn what_was_in_flight_or_began_later_is_not_open() {
+    fn in_flight_and_later_items_are_not_open() {
         assert_eq!(compare(-5, &[(There, "a", 200, -5), (Here, "a", 201, 5), (There, "b", 202, -3)]), (vec![], 0));
     }
 
     #[test]
-    fn an_older_difference_is_told_as_a_sum() {
+    fn older_difference_is_reported_as_a_sum() {
         assert_eq!(compare(9, &[(Here, "old", 90, 9), (There, "a", 99, -5), (Here, "a", 100, 5)]), (vec![], 9));
     }
 }

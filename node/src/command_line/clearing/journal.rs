@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::items::Posting;
 use crate::command_line::{Books, Failure};
 
-/// Pause while a node's journal is behind its books, and how long it may stand still.
+/// Poll interval while a node's journal is behind its books, and the timeout without progress.
 const PAUSE: Duration = Duration::from_millis(100);
 const STILL_MAX: Duration = Duration::from_secs(30);
 
@@ -19,13 +19,13 @@ const STILL_MAX: Duration = Duration::from_secs(30);
 pub(super) struct Journal {
     caller: Client,
     urls: Vec<String>,
-    /// The trial balance when reading began.
+    /// The trial balance at the start of reading.
     pub(super) books: Books,
     from: Timestamp,
     cursor: Option<String>,
 }
 
-/// The body of a successful answer.
+/// Sends a `GET` and returns the body of a successful response.
 pub(super) async fn get(caller: &Client, urls: &[String], path: &str) -> Result<Value, Failure> {
     Ok(caller.call(urls, &Request::get(path)).await?)
 }
@@ -43,7 +43,8 @@ impl Journal {
         Ok(Self { books: books(caller, &urls).await?, caller: caller.clone(), urls, from, cursor: None })
     }
 
-    /// Reads on up to everything that is booked now; `take` gets each posting with the province it is against.
+    /// Reads up to the current end of the journal, and passes each posting with its counterparty province to the
+    /// callback.
     pub(super) async fn read_on(
         &mut self,
         progress: &ProgressBar,
@@ -76,7 +77,7 @@ impl Journal {
         Ok(if answer.is_success() { answer.text("status") } else { answer.code() }.to_owned())
     }
 
-    /// Gives the next cursor, and the log entry that is reached.
+    /// Returns the next cursor and the log index reached.
     fn read_page(&self, page: &Value, take: &mut impl FnMut(ProvinceId, Posting)) -> Option<(String, u64)> {
         for row in page["postings"].as_array()? {
             let posting = Posting {

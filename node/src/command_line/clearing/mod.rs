@@ -1,4 +1,5 @@
-//! `mpss clearing`: whether a province and the others have booked the same against each other, and which items differ.
+//! `mpss clearing`: checks that a province and its peers have booked the same amounts against each other, and lists the
+//! items that differ.
 
 mod items;
 mod journal;
@@ -18,15 +19,15 @@ use super::{Align, Failure, Printer, Table};
 use items::{Items, Side};
 use journal::Journal;
 
-/// Postings are read from this long before the moment asked for: the two halves of an item are not booked at once.
+/// Postings are read from this long before `--since`, because the two halves of an item are booked at different times.
 const LOOK_BACK: SignedDuration = SignedDuration::from_hours(1);
-/// Time for what is in flight to be booked on both sides.
+/// Time for items in flight to be booked on both sides.
 const IN_FLIGHT: Duration = Duration::from_secs(2);
 
-/// The comparison with each other province, or why there is none.
+/// The comparison with each other province, or its error.
 type Compared = BTreeMap<ProvinceId, Result<(Journal, Items), Failure>>;
 
-/// Compares, prints, and fails unless everything nets to zero.
+/// Prints the comparison, and fails unless everything nets to zero.
 pub(super) fn run(arguments: &ClearingArguments, printer: &mut Printer) -> Result<(), Failure> {
     super::status::check_url(&arguments.url)?;
     let progress = ProgressBar::new_spinner();
@@ -78,7 +79,7 @@ async fn compare(arguments: &ClearingArguments, progress: &ProgressBar) -> Resul
         tokio::time::sleep(IN_FLIGHT).await;
         read_on(here, &mut ours, &mut others, progress).await?;
     }
-    // One side books a reservation long before the other: only its status tells it from a loss.
+    // One side books a reservation long before the other; only the order's status distinguishes that from a loss.
     for (theirs, items) in others.values_mut().flatten() {
         let orders: Vec<OrderId> = items.open().filter_map(|(reference, _)| reference.parse().ok()).collect();
         for order in orders {

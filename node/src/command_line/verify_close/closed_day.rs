@@ -1,11 +1,11 @@
-//! One certificate: what must hold within it, and between it and others.
+//! Checks of one day certificate, alone and against other certificates.
 
 use mpss_domain::{BusinessDay, ProvinceId};
 use mpss_secrets::certificate::{Certificate, PublicKey};
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
 
-/// A certificate whose signatures and sums hold.
+/// A certificate with valid signatures and sums.
 pub(super) struct ClosedDay {
     pub(super) province: ProvinceId,
     pub(super) day: BusinessDay,
@@ -60,7 +60,7 @@ struct Position {
 }
 
 impl ClosedDay {
-    /// Checks signatures, then who has signed, then sums.
+    /// Parses a certificate and checks its signatures, signers and sums.
     pub(super) fn read(bytes: &[u8], trusted: &[PublicKey]) -> Result<Self, String> {
         let jws: Certificate = serde_json::from_slice(bytes).map_err(|error| format!("it is no JWS: {error}"))?;
         let signed = jws.verify().map_err(|fault| fault.to_string())?;
@@ -95,7 +95,7 @@ impl ClosedDay {
         if let Some(key) = self.keys.iter().find(is_foreign) {
             return Err(format!("it is signed by {}, which is not among the keys given", key.kid()));
         }
-        // Only a province that nets with nobody signs alone.
+        // Only a province without inter-province positions may lack the national countersignature.
         let is_netted = !self.payload.positions.is_empty() || has_key_of(trusted, ProvinceId::NATIONAL);
         if is_netted && !has_key_of(&self.keys, ProvinceId::NATIONAL) {
             return Err("the national platform has not countersigned it".to_owned());
@@ -125,8 +125,8 @@ impl ClosedDay {
         }
     }
 
-    /// The chain: it names the province's certificate before it. Unless `all` is complete, a gap may be a file that has failed
-    /// by itself, and is not this one's fault.
+    /// Checks the hash chain to the province's previous certificate. Unless `is_complete`, a gap is tolerated, because
+    /// the missing file may have failed its own checks.
     pub(super) fn follows(&self, all: &[&Self], is_complete: bool) -> Result<(), String> {
         let own = || all.iter().filter(|other| other.province == self.province);
         if own().any(|other| other.day == self.day && other.sha256 != self.sha256) {
@@ -152,7 +152,7 @@ impl ClosedDay {
         }
     }
 
-    /// Both sides of a pair say the same, where both are given.
+    /// Checks that both provinces of a pair signed the same position, if both certificates are given.
     pub(super) fn agrees_with(&self, all: &[&Self]) -> Result<(), String> {
         let position = |of: &Self, with: ProvinceId| {
             let pair = of.payload.positions.iter().find(|pair| pair.province == with.to_string());

@@ -1,4 +1,4 @@
-//! `mpss verify-close`: signatures, chain and sums of certificates, from the files alone (accounting 6.4).
+//! `mpss verify-close`: verifies signatures, hash chain and sums of day certificates offline (accounting 6.4).
 
 mod closed_day;
 #[cfg(test)]
@@ -14,7 +14,7 @@ use super::arguments::VerifyCloseArguments;
 use super::{Failure, Printer};
 use closed_day::ClosedDay;
 
-/// Prints one line for each file, and fails when any is not as it must be.
+/// Prints one line per file, and fails if any file is invalid.
 pub(super) fn run(arguments: &VerifyCloseArguments, printer: &mut Printer) -> Result<(), Failure> {
     let read =
         |path: &Path| std::fs::read(path).map_err(|error| Failure::usage(format!("{}: {error}", path.display())));
@@ -40,7 +40,7 @@ pub(super) fn run(arguments: &VerifyCloseArguments, printer: &mut Printer) -> Re
     if bad.is_empty() { Ok(()) } else { Err(Failure::check(format!("not verified: {}", bad.join(", ")))) }
 }
 
-/// For each file one sentence on a good certificate, or its first fault.
+/// Returns, for each file, a summary of the valid certificate or its first fault.
 pub fn verify(files: &[Vec<u8>], trusted: &[PublicKey]) -> Vec<Result<String, String>> {
     let days: Vec<_> = files.iter().map(|bytes| ClosedDay::read(bytes, trusted)).collect();
     let sound: Vec<_> = days.iter().flatten().collect();
@@ -57,7 +57,7 @@ pub fn verify(files: &[Vec<u8>], trusted: &[PublicKey]) -> Vec<Result<String, St
     days.iter().map(verdict).collect()
 }
 
-/// The accounting keys in one or more JSON documents, wherever they stand.
+/// Returns the accounting keys found at any depth in one or more JSON documents.
 pub fn keys_in(bytes: &[u8]) -> Vec<PublicKey> {
     let mut open: Vec<Value> = serde_json::Deserializer::from_slice(bytes).into_iter().map_while(Result::ok).collect();
     let mut keys = Vec::new();

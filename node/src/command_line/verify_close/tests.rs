@@ -11,7 +11,7 @@ fn key(code: u8) -> AccountingKey {
     AccountingKey::new(ProvinceId::new(code).unwrap(), &[code; 32])
 }
 
-/// Day `nth` of a province that is owed `net` by `peer`.
+/// Returns the payload of day `nth` of a province to which `peer` owes `net`.
 fn payload(code: u8, nth: u64, (peer, net): (&str, i64), before: Option<&Value>) -> Value {
     let checks: Vec<_> = (1..=9).map(|number| json!({ "id": format!("K{number}"), "ok": true })).collect();
     json!({
@@ -32,7 +32,7 @@ fn signed(payload: &Value, keys: &[AccountingKey]) -> Vec<u8> {
 }
 
 #[test]
-fn each_fault_is_named_with_its_file() {
+fn each_fault_is_reported_for_its_file() {
     let first = payload(44, 1, ("51", 80), None);
     let second = payload(44, 2, ("51", 0), Some(&first));
     let of = |code, payload: &Value| signed(payload, &[key(code), key(0)]);
