@@ -153,7 +153,7 @@ impl Node {
         let number_plan = plan::plan_to_found_with(&settings).await?;
         let (fatal_sender, fatal) = watch::channel(None);
         let hook = Arc::new(move |why: String| {
-            tracing::error!(%why, "this node must not go on");
+            tracing::error!(%why, "fatal error");
             // Keep only the first error.
             fatal_sender.send_if_modified(|known| known.is_none() && known.replace(why.clone()).is_none());
         });
@@ -226,7 +226,7 @@ async fn hand_leadership_over(context: &Context) {
         return;
     }
     if let Err(error) = context.replica.transfer_leadership(*successor).await {
-        tracing::warn!(%error, successor, "leadership was not handed over; the others will elect");
+        tracing::warn!(%error, successor, "leadership transfer failed; the other nodes will hold an election");
         return;
     }
     let over = context.seams.clock.sleep(HANDOVER_DEADLINE);

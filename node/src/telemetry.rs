@@ -54,7 +54,7 @@ pub fn start_logs(filter: &str, format: &str, target: LogTarget) -> Result<(), S
     match format {
         "text" => drop(builder.try_init()),
         "json" => drop(builder.json().flatten_event(true).try_init()),
-        other => return Err(format!("telemetry.format = {other:?}: it is text or json")),
+        other => return Err(format!("telemetry.format = {other:?}: expected text or json")),
     }
     Ok(())
 }
@@ -96,7 +96,7 @@ impl NodeMetrics {
             .add_global_label("province", province)
             .add_global_label("node", node.to_string())
             .set_buckets_for_metric(Matcher::Suffix("_seconds".into()), &DURATION_BOUNDS_SECONDS)
-            .expect("there are bounds")
+            .expect("the bucket list is not empty")
             .build_recorder();
         describe(&recorder);
         let handle = recorder.handle();
@@ -174,10 +174,10 @@ impl Recorder for ByThread {
 
 /// HELP of the gauges that are set on each scrape.
 const LOOKED_UP: &[(&str, &str)] = &[
-    ("mpss_replica_leader", "1 when this replica leads its province and hears a quorum of it, else 0"),
+    ("mpss_replica_leader", "1 when this replica leads its province and is in contact with a quorum, else 0"),
     (
         "mpss_replica_reachable",
-        "On the leader: 1 when a replica is heard, 0 when it has been silent for some elections, by replica",
+        "On the leader: 1 if a replica responds, 0 after several election timeouts without a response, by replica",
     ),
     ("mpss_clock_ahead_seconds", "Offset of this machine's clock from the group's; negative when it is behind"),
     ("mpss_replica_term", "Election term this replica knows of"),
@@ -195,53 +195,52 @@ const LOOKED_UP: &[(&str, &str)] = &[
 
 /// HELP of the gauges that other components set.
 const GAUGES: &[(&str, &str)] = &[
-    ("mpss_tls_certificate_end_seconds", "Unix time at which the node's certificate or its CA ends; 0 for none"),
-    ("mpss_other_key_requests_total", "Requests signed with another version of a key than the one in use."),
-    ("mpss_tls_revocation_list", "Number of the root's revocation list in force; 0 for none"),
-    ("mpss_tls_files_unusable", "1 while a file below tls.dir cannot be used and the former ones stay in force"),
-    ("mpss_accounting_alarm", "Alarms of accounting that hold now, by code; GET /v1/accounting/alarms names them"),
+    ("mpss_tls_certificate_end_seconds", "Unix time at which the node's certificate or its CA expires; 0 for none"),
+    ("mpss_other_key_requests_total", "Requests signed with a key version other than the active one"),
+    ("mpss_tls_revocation_list", "Number of the active revocation list; 0 for none"),
+    ("mpss_tls_files_unusable", "1 while a file below tls.dir cannot be used and the previous ones remain active"),
+    ("mpss_accounting_alarm", "Active accounting alarms, by code; GET /v1/accounting/alarms lists them"),
     ("mpss_audit_not_witnessed", "At the leader: witnesses that have not cosigned the last checkpoint"),
     ("mpss_rows", "Rows of the state, by table"),
     ("mpss_history_missing_entries", "Log entries whose journal this node is still copying from the others"),
-    ("mpss_state_version", "The state version in force: the rules the log is decided by"),
+    ("mpss_state_version", "The active state version, which selects the rules for applying the log"),
     ("mpss_state_version_newest", "The newest state version this node executes"),
     ("mpss_outbox_rows", "Effects that are committed and not yet acknowledged, by kind"),
     ("mpss_open_orders", "Orders that are not final"),
-    ("mpss_orders_being_driven", "Orders and transfers the leader is bringing to their end"),
-    ("mpss_sps_being_told", "SPs with notices under way"),
-    ("mpss_circuit_open", "1 while calls to a province are held back because it does not answer, by peer"),
+    ("mpss_orders_being_driven", "Effects of orders and transfers that the leader is executing"),
+    ("mpss_sps_being_told", "SPs with webhooks in flight"),
+    ("mpss_circuit_open", "1 while calls to a province are blocked because it is unreachable, by peer"),
     ("mpss_bank_line_open", "1 while this node is signed on to the bank"),
-    ("mpss_smpp_line_open", "1 while this node is bound to the SMS centre"),
+    ("mpss_smpp_line_open", "1 while this node is bound to the SMSC"),
 ];
 
 /// HELP of the counters.
 const COUNTERS: &[(&str, &str)] = &[
     ("mpss_audit_histories_refused_total", "Checkpoints of another province that contradict its earlier ones"),
-    ("mpss_callers_refused_total", "Requests of staff and channels that a door refused"),
-    ("mpss_person_recoveries_total", "Invitations that nodes have asked for"),
-    ("mpss_http_requests_total", "Requests answered at the doors, by door, method, route and status"),
-    ("mpss_purchases_total", "Purchases asked for here, by way (local, roaming, national) and result"),
+    ("mpss_callers_refused_total", "Requests of staff and channels that access control rejected"),
+    ("mpss_person_recoveries_total", "Staff user recoveries requested by nodes"),
+    ("mpss_http_requests_total", "HTTP requests, by method, route and status"),
+    ("mpss_purchases_total", "Purchases requested at this node, by route (local, roaming, national) and result"),
     ("mpss_driver_steps_total", "Steps of the effect worker, by result"),
-    ("mpss_notices_total", "Notices to SPs, by result"),
+    ("mpss_notices_total", "Webhooks to SPs, by result"),
     ("mpss_calls_total", "Calls to external systems that hold subscribers' money, by rail, operation and result"),
     ("mpss_bank_unusable_total", "Bank messages that were unreadable, had a wrong MAC, or requested a transaction"),
     ("mpss_bank_network_total", "Network messages that the bank sent, by code"),
-    ("mpss_sms_total", "Texts handed to the SMS centre, or messages when it speaks SMPP, by result"),
-    ("mpss_isag_faults_total", "Faults answered to the ISAG, by code"),
-    ("mpss_sms_receipts_total", "Receipts of the SMS centre that were recorded"),
-    ("mpss_sms_words_total", "Messages of subscribers, by what came of them"),
-    ("mpss_ivr_steps_total", "Steps of calls that voice gateways brought, by what came next"),
-    ("mpss_smpp_lines_ended_total", "Lines to the SMS centre that came down, or could not be made"),
-    ("mpss_tls_refused_total", "Connections and messages refused for their certificate, by door and reason"),
-    ("mpss_tls_clear_connections_total", "Connections taken without TLS while it is not required, by door"),
-    ("mpss_smpp_unusable_total", "PDUs of the SMS centre that cannot be used"),
-    ("mpss_actor_restarts_total", "Actors that failed and were started again, by actor"),
+    ("mpss_sms_total", "SMS submitted to the SMSC (parts, over SMPP), by result"),
+    ("mpss_isag_faults_total", "SOAP faults returned to the ISAG, by code"),
+    ("mpss_sms_receipts_total", "Recorded SMS delivery receipts"),
+    ("mpss_sms_words_total", "Inbound SMS, by result"),
+    ("mpss_ivr_steps_total", "IVR call steps, by next action"),
+    ("mpss_smpp_lines_ended_total", "SMPP connections that were lost or could not be established"),
+    ("mpss_tls_refused_total", "Connections and messages refused for their certificate, by listener and reason"),
+    ("mpss_smpp_unusable_total", "Invalid PDUs from the SMSC"),
+    ("mpss_actor_restarts_total", "Actor restarts after a failure, by actor"),
 ];
 
 /// HELP of the histograms.
 const HISTOGRAMS: &[(&str, &str)] = &[
-    ("mpss_http_seconds", "Time to answer a request, by door, method and route"),
-    ("mpss_sms_lag_seconds", "From the commit of a text to its acceptance by the SMS centre"),
+    ("mpss_http_seconds", "HTTP request latency, by method and route"),
+    ("mpss_sms_lag_seconds", "Time from the commit of an SMS to its acceptance by the SMSC"),
 ];
 
 /// HELP of the counter that is set on each scrape.
@@ -417,7 +416,7 @@ mod tests {
                 assert!(helped.insert(name.to_owned()), "HELP once for {name}");
             } else if !line.starts_with('#') {
                 let name = line.split(['{', ' ']).next().expect("a name");
-                assert!(helped.contains(name), "{name} is explained before it is told: {line}");
+                assert!(helped.contains(name), "{name} has HELP before its samples: {line}");
                 assert!(name.starts_with("mpss_") || name.starts_with("process_"), "{name}");
             }
         }

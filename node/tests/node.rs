@@ -16,7 +16,7 @@ async fn start(folder: &std::path::Path) -> (Node, String, Arc<TokioSpawner>) {
     let spawner = Arc::new(TokioSpawner::new());
     // The previous node's directory lock is released when its last thread exits.
     let mut seams = None;
-    eventually("the folder is free", || {
+    eventually("the directory is unlocked", || {
         seams = real_seams_over(folder, transport.clone(), spawner.clone()).ok();
         seams.is_some()
     })
@@ -34,7 +34,7 @@ async fn node_installs_the_national_number_plan_serves_and_stops() {
     let folder = tempfile::tempdir().unwrap();
     let (node, url, spawner) = start(folder.path()).await;
     let replica = node.context().replica.clone();
-    eventually("a number plan is in force", || replica.read(|state| state.plan().epoch) == 1).await;
+    eventually("a number plan is active", || replica.read(|state| state.plan().epoch) == 1).await;
     assert!(replica.read(|state| state.plan().ranges.len()) > 1_000, "the real one");
     let client = reqwest::Client::builder().no_proxy().build().unwrap();
     let health = client.get(format!("{url}/healthz")).send().await.unwrap();
@@ -42,12 +42,12 @@ async fn node_installs_the_national_number_plan_serves_and_stops() {
     drop(health);
     node.shutdown().await;
     let after = client.get(format!("{url}/healthz")).send().await;
-    assert!(after.is_err(), "the door is closed: {after:?}");
+    assert!(after.is_err(), "the listener is closed: {after:?}");
     drop((replica, spawner));
 
     let (node, _, spawner) = start(folder.path()).await;
     let replica = node.context().replica.clone();
-    eventually("what was in force is again", || replica.read(|state| state.plan().epoch) == 1).await;
+    eventually("the plan is active after the restart", || replica.read(|state| state.plan().epoch) == 1).await;
     node.kill();
     spawner.abort_all();
 }

@@ -337,7 +337,7 @@ def test_oidc_sign_in_refuses_unknown_accounts_and_forged_tokens(staff):
 def test_every_operation_follows_the_permission_table_for_every_caller(sale):
     """Changes are sent with a body that is not JSON, so a permitted request is recognizable and still has no effect."""
     demo = sale.demo
-    acts = {act["act"]: act for act in json.loads(cli(demo.program, "acts --json")[1])}
+    acts = {act["permission"]: act for act in json.loads(cli(demo.program, "acts --json")[1])}
     paths = demo.public.must("GET /openapi.json")["paths"]
     operations = [(method.upper(), path, operation) for path, item in paths.items() for method, operation in item.items()]
     homes = {person["roles"][0]: (name, province) for province in ("00", "44") for name, person in demo.ready["people"][province].items()}
@@ -353,8 +353,8 @@ def test_every_operation_follows_the_permission_table_for_every_caller(sale):
         if not is_proved:
             return {401}
         # A token's decision is refused behind the door, by the state machine.
-        rules = [rule for rule in rules if "token" not in kinds or not rule["needs_person"] or rule["act"] == "act.decide"]
-        return {"taken"} if any(kinds & {*rule["begins"], *rule["others"]} for rule in rules) else {403}
+        rules = [rule for rule in rules if "token" not in kinds or not rule["needs_user"] or rule["permission"] == "act.decide"]
+        return {"taken"} if any(kinds & {*rule["initiators"], *rule["others"]} for rule in rules) else {403}
 
     def cells(caller):
         kinds, token, own_door, province = caller
@@ -526,4 +526,4 @@ def test_tampering_with_the_audit_export_is_found_with_its_line(audit):
         code, _, said = audit.verify()
         expect(said, (code, f"line {place + 1} (" in said), (1, True))
     (audit.folder / "proof").write_text("\n".join(["0", *(root_of([line]).hex() for line in changed)]))
-    expect("with a proof to match", "do not give the signed root" in audit.verify()[2], True)
+    expect("with a proof to match", "do not match the signed root" in audit.verify()[2], True)

@@ -51,7 +51,7 @@ def test_documented_commands_set_up_and_change_a_nation(request, mpss):
         for host in hosts[code]:
             until(f"{host} is ready", TIMEOUT, Door(f"https://{host}:{port}", code, f"{code}/tls/{code}.pem").is_ready)
         expect("joined on one machine", "3 of 3 nodes" in run(f"join nation {code}.answer --root {root} --config {nodes[code][0].config}"), True)
-    check_says("12 of 12 ways work")
+    check_says("12 of 12 routes work")
 
     at_11 = Door(f"https://{hosts['11'][0]}:{port}", "11", "root/root.pem")
     passed_on = at_11.ask("POST /v1/accounts/A20260101120000000-51-00001/freeze", None, {"payment_password": "739164"})
@@ -80,12 +80,12 @@ def test_documented_commands_set_up_and_change_a_nation(request, mpss):
     stop("51")
     for node, host in zip(nodes["51"], hosts["51"]):
         start(node, MPSS__LISTEN__PEER=f"{host}:{port + 7}")
-    check_says("12 of 12 ways work")
+    check_says("12 of 12 routes work")
     run(f"ca revoke 51 --since 2024-01-01T00:00:00Z {AT_ROOT}")
     run("ca crl import root/revoked.crl --config 00/node-1.toml")
     nodes["00"][0].reload()
-    check_says("6 of 12 ways fail")
+    check_says("6 of 12 routes fail")
     stop("00", "44")
     for node in nodes["44"]:
         start(node)
-    check_says("10 of 12 ways fail")
+    check_says("10 of 12 routes fail")

@@ -195,7 +195,7 @@ class Trial:
     def end_old_ca(self):
         old = certificate("n2.44", "old/44")
         with connect(self.node, "raft", old) as standing:
-            expect("both CAs are good", bool(answer_to(standing, self.harmless["raft"])), True)
+            expect("both CAs are valid", bool(answer_to(standing, self.harmless["raft"])), True)
             self.nation.mpss(f"{self.revocation} --yes {AT_ROOT}")
             shutil.copy("root/revoked.crl", "44/tls/next")
             expect("the other province", "51: 3 of 3 nodes refuse the old CA" in self.rotate(), True)
@@ -300,10 +300,10 @@ def test_operator_mistakes_are_refused_with_a_reason(request, trial):
         (f"ca sign post/44.request {AT_ROOT}", 1, "0 of 1 signed"),
         (f"ca sign post/44.request --yes --days 9999 {AT_ROOT}", 2, "would outlive the root"),
         (f"ca sign stolen/44.request --yes {AT_ROOT}", 2, "its key was revoked"),
-        (f"ca show {certificate('n1.44', CA_44, days=(0, 13))}", 1, "is good only until"),
+        (f"ca show {certificate('n1.44', CA_44, days=(0, 13))}", 1, "is valid only until"),
         (f"ca crl import other-root/revoked.crl {here}", 2, "is not signed by 中国电信"),
         (f"join nation post/51.answer {here}", 2, "and this is province 44"),
-        (f"join nation post/44.answer --root {'0' * 32} {here}", 2, "not that of --root"),
+        (f"join nation post/44.answer --root {'0' * 32} {here}", 2, "does not match --root"),
         (f"join nation foreign/44.answer --key foreign/44.key {here}", 2, "its root differs"),
         (f"join nation stolen/44.answer --key stolen/44.key {here}", 2, "its CA is revoked"),
     ]
@@ -405,12 +405,12 @@ def test_key_rotation_keeps_old_values_valid_until_the_old_key_is_removed(trial)
     both = {f"{name}__KEYS__2": NEW for name in NAMES} | {"UPP__DOOR_KEY": OLD_UPP}
     held = both | {f"{name}__GIVE_OUT": "1" for name in NAMES}
     restart(nodes[:1], held)
-    says("missing or another at node 2, 3", 1)
+    says("missing or different on node 2, 3", 1)
     restart(nodes[1:], held)
     says("set vault.give_out = 0 at node 1, 2, 3", 1)
     restart(nodes, both)
     expect("version 1 beside version 2", old_ones(), [True] * 3)
-    says("2 values, 2 sealed anew")
+    says("2 values, 2 re-encrypted")
     says("1, 2, 3", line="list")
     digests = {"VAULT__DIGEST_KEY": first["vault"]["key"], "PORTAL__DIGEST_KEY": first["portal"]["session_key"]}
     restart(nodes, both | digests | dict.fromkeys(["VAULT__KEY", "TICKETS__KEY", "PORTAL__SESSION_KEY", "UPP__DOOR_KEY"], ""))

@@ -8,21 +8,21 @@ use utoipa::ToSchema;
 
 use crate::response;
 
-/// An act that is done, or waits for a second person.
+/// Result of an operation that was applied or awaits approval.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct ActTaken {
     /// `done` or `waiting`.
     #[schema(example = "waiting")]
     status: &'static str,
-    /// Id of the act that waits.
+    /// Id of the approval request, if the operation awaits approval.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "M20260101120000000-44-00001")]
     act_id: Option<String>,
-    /// The new token, or the path of the invitation at the operator's door; good once the act is done. It is kept nowhere, so a
-    /// repeated request is answered without it.
+    /// The new token, or the path of the invitation on the operator listener; valid once the operation is applied. It is
+    /// not stored, so the response to a repeated request omits it.
     #[serde(skip_serializing_if = "Option::is_none")]
     secret: Option<String>,
-    /// Position in the province's log.
+    /// Index of the entry in the province's log.
     log_index: u64,
 }
 

@@ -70,7 +70,7 @@ edge_codes! {
     /// A value is not an id of the expected kind.
     InvalidId = 107 "invalid_id" 400 never "An id is not valid" "标识格式错误";
     /// A string is empty, too long, or contains forbidden characters.
-    InvalidText = 108 "invalid_text" 400 never "A text is not valid" "文本内容无效";
+    InvalidText = 108 "invalid_text" 400 never "A string is not valid" "文本内容无效";
     /// A value is not an RFC 3339 time.
     InvalidTime = 109 "invalid_time" 400 never "A time is not valid" "时间格式错误";
     /// A value is not one of the allowed choices.
@@ -114,23 +114,23 @@ edge_codes! {
     /// A partner's shared-key signature is missing or wrong.
     BadSignature = 151 "bad_signature" 401 never "The signature is missing or wrong" "签名缺失或错误";
     /// This province has no key for the card vault.
-    VaultClosed = 152 "vault_closed" 422 never "This province has no vault for cards" "本省未开通卡库";
+    VaultClosed = 152 "vault_closed" 422 never "This province has no card vault configured" "本省未开通卡库";
     /// This province has no key for signing tickets.
-    TicketsClosed = 153 "tickets_closed" 422 never "This province has no tickets" "本省未开通电子票";
+    TicketsClosed = 153 "tickets_closed" 422 never "This province has no ticket key configured" "本省未开通电子票";
     /// The SP has no bill with this number.
     BillNotFound = 154 "bill_not_found" 422 never "There is no bill with this number" "账单不存在";
     /// The lottery has had no draw.
     DrawNotFound = 156 "draw_not_found" 404 never "This lottery has no draw" "该彩票没有期次";
     /// A province sends a request on behalf of another province, or uses an id that another province issued.
-    NotYourProvince = 157 "not_your_province" 403 never "The certificate is that of another province" "证书与请求所属省份不符";
+    NotYourProvince = 157 "not_your_province" 403 never "The certificate belongs to another province" "证书与请求所属省份不符";
     /// The caller exceeded its rate limit. Not applied.
-    TooManyRequests = 160 "too_many_requests" 429 retry "Too many requests for one subscriber" "请求过于频繁，请稍后再试";
+    TooManyRequests = 160 "too_many_requests" 429 retry "Too many requests" "请求过于频繁，请稍后再试";
     /// The node is overloaded. Not applied.
     Busy = 161 "busy" 503 retry "The node is overloaded" "系统繁忙，请稍后再试";
     /// The responsible node or province is unreachable. Not applied.
     Unavailable = 162 "unavailable" 503 retry "The service is not available now" "服务暂不可用，请稍后再试";
     /// A read timed out.
-    DeadlinePassed = 163 "deadline_passed" 503 retry "There was no answer in time" "应答超时，请稍后再试";
+    DeadlinePassed = 163 "deadline_passed" 503 retry "The request timed out" "应答超时，请稍后再试";
     /// A write may have been applied. Retry with the same idempotency key.
     OutcomeUnknown = 164 "outcome_unknown" 504 retry "The outcome is unknown" "结果未知，请用同一请求号重试";
     /// The node has not joined its province's cluster yet.
@@ -176,14 +176,14 @@ edge_codes! {
     /// The IVR state token was not issued for this step of this call.
     InvalidCallState = 216 "invalid_call_state" 400 never "The call state does not match this step" "通话状态无效";
     /// The IVR call exceeded its maximum duration.
-    CallExpired = 217 "call_expired" 422 never "The call has exceeded its longest duration" "通话已超时";
+    CallExpired = 217 "call_expired" 422 never "The call exceeded its maximum duration" "通话已超时";
     /// The operation requires authentication.
     CredentialNeeded = 220 "credential_needed" 401 never
         "Send Authorization: Bearer with a subscriber's session (POST /v1/sessions), or a token of staff or a channel" "请先登录";
     /// The credential is unknown, revoked, or used from the wrong address or on the wrong listener.
-    CredentialInvalid = 221 "credential_invalid" 401 never "The session or token is not good here, or no longer" "会话或令牌无效";
+    CredentialInvalid = 221 "credential_invalid" 401 never "The session or token is invalid or expired" "会话或令牌无效";
     /// The request was accepted and awaits approval.
-    AwaitsApproval = 222 "awaits_approval" 202 never "Submitted. It takes effect when a second person approves it" "已提交，复核通过后生效";
+    AwaitsApproval = 222 "awaits_approval" 202 never "Submitted. It takes effect when a second user approves it" "已提交，复核通过后生效";
 }
 
 #[cfg(test)]

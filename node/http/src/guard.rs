@@ -138,9 +138,9 @@ where
             parts.metrics.record(route, &method, status, elapsed);
             // The span exists only at debug level, so the warning repeats method and route.
             if status >= 500 {
-                tracing::warn!(%method, route, status, took_ms = elapsed.as_millis(), "not done");
+                tracing::warn!(%method, route, status, took_ms = elapsed.as_millis(), "request failed");
             } else if changes {
-                tracing::debug!(status, took_ms = elapsed.as_millis(), "answered");
+                tracing::debug!(status, took_ms = elapsed.as_millis(), "request completed");
             }
             Ok(response)
         };

@@ -53,41 +53,41 @@ enum Cause {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Problem)]
 pub struct ProblemBody<'a> {
-    /// Names the kind of problem: `urn:mpss:problem:` and the code.
+    /// The problem type: `urn:mpss:problem:` and the code.
     #[serde(rename = "type")]
     #[schema(value_type = String, example = "urn:mpss:problem:insufficient_funds")]
     kind: ProblemType<'a>,
-    /// The kind of problem in English, the same for every occurrence.
+    /// English summary of the problem type, the same for every occurrence.
     #[schema(example = "The available balance is too low.")]
     title: &'a str,
-    /// The HTTP status, again.
+    /// The HTTP status.
     #[schema(example = 422, minimum = 400, maximum = 599)]
     status: u16,
-    /// This occurrence, in English.
+    /// English description of this occurrence.
     detail: &'a str,
-    /// The kind of problem in Chinese.
+    /// Chinese summary of the problem type.
     #[schema(example = "余额不足")]
     detail_zh: &'a str,
-    /// Stable name. A newer program may have more of them than this document.
+    /// Stable error code. A newer server may return codes that this document does not list.
     #[schema(example = "insufficient_funds")]
     code: &'a str,
-    /// Stable number: 100 to 999 from the edge, 1000 and above from the rules.
+    /// Stable number: 100 to 999 for errors of the HTTP layer, 1000 and above for business refusals.
     #[schema(example = 3011)]
     number: u16,
     /// Whether the same request may succeed later without being changed.
     retryable: bool,
-    /// The field, query parameter or header to blame, when there is one.
+    /// The invalid field, query parameter or header, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     field: Option<&'a str>,
-    /// The order that was recorded and declined, when there is one.
+    /// The order that was recorded and declined, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "O20260101120000000-44-00001")]
     order_id: Option<String>,
-    /// End of the lock or ban, when that is known.
+    /// End of the lock or ban, if known.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     until: Option<String>,
-    /// With `ticket_used`: when the ticket was checked first.
+    /// With `ticket_used`: the time of the ticket's first validation.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     checked_at: Option<String>,
@@ -95,13 +95,13 @@ pub struct ProblemBody<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "roaming_is_for_visitors")]
     because: Option<&'a str>,
-    /// With a file that is refused: the first line that is wrong; the header is 1, and 0 is the file as a whole.
+    /// For a rejected file: the first invalid line. The header is line 1; 0 means the whole file.
     #[serde(skip_serializing_if = "Option::is_none")]
     line: Option<u64>,
-    /// The name of the column there; may be empty.
+    /// For a rejected file: the name of the invalid column; may be empty.
     #[serde(skip_serializing_if = "Option::is_none")]
     column: Option<&'a str>,
-    /// What is wrong there.
+    /// For a rejected file: the reason.
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<&'a str>,
 }

@@ -21,7 +21,7 @@ impl Query {
                 return Err(Problem::field(
                     EdgeCode::UnknownField,
                     name.to_owned(),
-                    format!("parameters here: {known}"),
+                    format!("allowed parameters: {known}"),
                 ));
             };
             if given.iter().any(|(before, _)| *before == name) {

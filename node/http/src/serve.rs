@@ -83,7 +83,7 @@ pub async fn serve(
             serve_on(Greeter::new(listener, handshake), router, options, seams, shutdown).await
         }
         (Ok(listener), None) => serve_on(listener, router, options, seams, shutdown).await,
-        (Err(error), _) => tracing::error!(%error, "the door cannot be opened"),
+        (Err(error), _) => tracing::error!(%error, "cannot start the listener"),
     }
 }
 
@@ -128,7 +128,7 @@ pub async fn serve_on<A: Accept>(
     tokio::select! {
         biased;
         () = limit.empty() => {}
-        () = timeout => tracing::warn!("requests were still under way when the door closed"),
+        () = timeout => tracing::warn!("requests were still in flight when the listener closed"),
     }
 }
 

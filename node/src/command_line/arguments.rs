@@ -27,7 +27,7 @@ Exit codes:
   0  success; all checks passed
   1  a check failed: books, digests, health
   2  invalid command line or configuration
-  3  start failed: a port is in use, a folder is locked or damaged
+  3  start failed: a port is in use, a directory is locked or damaged
   4  fatal error while running: disk error, damage, divergence";
 
 /// Mobile payment service system: the server and its operator commands.
@@ -156,7 +156,7 @@ pub struct ServeArguments {
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  mpss status --url http://127.0.0.1:8080              the whole group of that node
+  mpss status --url http://127.0.0.1:8080              all nodes of that node's group
   mpss status --url http://127.0.0.1:8080 --json | jq .")]
 pub struct StatusArguments {
     /// Public API of a node, as http://host:port; the other nodes of its group are discovered. May be repeated

@@ -36,7 +36,7 @@ pub(super) fn keep(settings: &Settings, replica: &Replica) -> Result<Option<Path
         snapshot_interval: settings.backup.snapshot_interval(),
         snapshots_kept: settings.backup.snapshots_kept,
     }));
-    tracing::info!(folder = %folder.display(), "a backup is kept");
+    tracing::info!(folder = %folder.display(), "backup started");
     Ok(Some(folder))
 }
 
@@ -48,7 +48,7 @@ pub(super) fn check(arguments: &VerifyArguments, printer: &mut Printer) -> Resul
     let reached = super::client_runtime()?
         .block_on(verify(&from, to, &mut |reached| tell(reached, begun)))
         .map_err(|error| refused(&arguments.from, &error))?;
-    printer.line(format!("{} is good up to {}", arguments.from.display(), words(reached)));
+    printer.line(format!("{} is valid up to {}", arguments.from.display(), words(reached)));
     Ok(())
 }
 
@@ -68,7 +68,7 @@ pub(super) fn put_back(arguments: &RestoreArguments, printer: &mut Printer) -> R
         let mut tell = |reached| tell(reached, begun);
         restore(&from, to, &options, &seams, &mut tell).await.map_err(|error| match error {
             BackupError::NotEmpty => Failure::usage(format!(
-                "setting node.data_dir: {} is not empty; a group begins again in empty folders",
+                "setting node.data_dir: {} is not empty; restore into an empty directory",
                 settings.node.data_dir.display()
             )),
             error => refused(&arguments.from, &error),
@@ -79,7 +79,7 @@ pub(super) fn put_back(arguments: &RestoreArguments, printer: &mut Printer) -> R
     known_secrets::copy(&arguments.from, &settings.node.data_dir)
         .map_err(|error| Failure::start(format!("{}: {error}", settings.node.data_dir.display())))?;
     printer.line(format!(
-        "{} holds replica {} of province {} as of {}; restore the other founders to the same entry (--to-entry {}), then start them",
+        "{} holds replica {} of province {} as of {}; restore the other initial members to the same entry (--to-entry {}), then start them",
         settings.node.data_dir.display(),
         settings.node.number,
         settings.node.province,
@@ -103,7 +103,7 @@ fn point(asked: &PointArguments) -> Result<Point, Failure> {
     }
     let Some(text) = &asked.to else { return Ok(Point::Newest) };
     let at: Timestamp = text.parse().map_err(|_| {
-        Failure::usage(format!("--to {text}: not a time with its offset, such as 2026-12-01T10:00:00+08:00"))
+        Failure::usage(format!("--to {text}: not a time with a UTC offset, such as 2026-12-01T10:00:00+08:00"))
     })?;
     let ms = u64::try_from(at.as_millisecond()).map_err(|_| Failure::usage(format!("--to {text}: before 1970")))?;
     Ok(Point::Time(LogTime(ms)))

@@ -60,7 +60,7 @@ impl Books {
         }
         let sums = self.lines.values().fold((0, 0), |sum, line| (sum.0 + line.0, sum.1 + line.1));
         if sums != (self.debits, self.credits) {
-            let what = "the accounts sum to another total than the books say";
+            let what = "the account totals differ from the reported totals";
             wrong.push(format!("{of}: {what}: {} / {}", yuan(sums.0), yuan(sums.1)));
         }
         wrong

@@ -21,21 +21,21 @@ pub(super) fn run(CheckSubcommand::Nation { config }: &CheckSubcommand, printer:
     let (mut failed, count) = (0, all.len() * (all.len() - 1));
     for (from, ways) in &all {
         let Some(ways) = ways else {
-            printer.line(format!("✗ {from} → all: it does not answer this node"));
+            printer.line(format!("✗ {from} → all: unreachable from this node"));
             failed += all.len() - 1;
             continue;
         };
         for to in all.keys().filter(|to| *to != from) {
-            if let Some(why) = ways.get(to).map_or(Some("it knows no address"), |way| way.failure.as_deref()) {
+            if let Some(why) = ways.get(to).map_or(Some("no address is known"), |way| way.failure.as_deref()) {
                 printer.line(format!("✗ {from} → {to}: {}", why.escape_debug()));
                 failed += 1;
             }
         }
     }
     if failed > 0 {
-        return Err(Failure::check(format!("{failed} of {count} ways fail")));
+        return Err(Failure::check(format!("{failed} of {count} routes fail")));
     }
-    printer.line(format!("{count} of {count} ways work, between {}", all.into_keys().collect::<Vec<_>>().join(", ")));
+    printer.line(format!("{count} of {count} routes work, between {}", all.into_keys().collect::<Vec<_>>().join(", ")));
     Ok(())
 }
 
@@ -47,7 +47,7 @@ async fn from_here(settings: &Settings) -> Result<(Arc<dyn NodeLink>, Ways), Fai
     Ok((
         link,
         ways.ok_or_else(|| {
-            Failure::check(format!("this node does not answer at {}; it must run, with tls.dir", own[0]))
+            Failure::check(format!("this node is unreachable at {}; it must be running, with tls.dir set", own[0]))
         })?,
     ))
 }

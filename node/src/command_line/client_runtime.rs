@@ -12,5 +12,5 @@ pub fn client_runtime() -> Result<tokio::runtime::Runtime, Failure> {
         .thread_name("mpss-client")
         .enable_all()
         .build()
-        .map_err(|error| Failure::start(format!("no threads for the runtime: {error}")))
+        .map_err(|error| Failure::start(format!("cannot start the runtime: {error}")))
 }

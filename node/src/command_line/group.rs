@@ -46,8 +46,8 @@ impl Group {
         };
         let nodes =
             [&own].into_iter().chain(settings.founders.values().map(|founder| &founder.public_url)).find_map(members);
-        let nodes =
-            nodes.ok_or_else(|| Failure::check(format!("no node of province {} answers", settings.node.province)))?;
+        let nodes = nodes
+            .ok_or_else(|| Failure::check(format!("no node of province {} is reachable", settings.node.province)))?;
         Ok(Self { nodes, ..client })
     }
 

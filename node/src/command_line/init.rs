@@ -65,7 +65,7 @@ struct Secrets {
 pub(super) fn run(arguments: &InitArguments, printer: &mut Printer) -> Result<(), Failure> {
     let folder = &arguments.folder;
     if folder.read_dir().is_ok_and(|mut entries| entries.next().is_some()) {
-        let what = format!("{}: there is something in it already; secrets are never overwritten", folder.display());
+        let what = format!("{}: the directory is not empty; secrets are never overwritten", folder.display());
         return Err(Failure::usage(what));
     }
     std::fs::create_dir_all(folder).map_err(|error| Failure::start(format!("{}: {error}", folder.display())))?;
@@ -152,14 +152,15 @@ fn tell(arguments: &InitArguments, nodes: &[Addresses], printer: &mut Printer) {
         }
         let _ = writeln!(text, "\n{folder}/mpss.service lets systemd do it, with the file as /etc/mpss/node.toml.\n");
         text.push_str(
-            "Then, on any of them, invite two security officers; they add everybody else (docs/ACCESS.md):\n\n",
+            "Then, on any of them, invite two security officers; they add all other users (docs/ACCESS.md):\n\n",
         );
         text.push_str("  mpss person first NAME --config /etc/mpss/node.toml\n");
         return printer.text(&text);
     }
     if !arguments.province.is_national() {
         let shop = "mpss simulate sp --listen 127.0.0.1:9100 &";
-        let _ = writeln!(text, "A shop to sell for, and the first sale:\n\n  {shop}\n  sh {folder}/first-sale.sh\n");
+        let _ =
+            writeln!(text, "Start a simulated SP and make the first sale:\n\n  {shop}\n  sh {folder}/first-sale.sh\n");
     }
     let first = &nodes[0];
     let _ = write!(
@@ -177,7 +178,7 @@ mod tests {
     use super::*;
 
     fn written(province: u8, hosts: &[&str]) -> Vec<Settings> {
-        let folder = tempfile::tempdir().expect("a folder");
+        let folder = tempfile::tempdir().expect("a directory");
         let arguments = InitArguments {
             folder: folder.path().join("first"),
             province: ProvinceId::new(province).expect("a province"),
@@ -189,7 +190,7 @@ mod tests {
         assert!(run(&arguments, &mut Printer::stdout()).is_err(), "secrets are never overwritten");
         assert_eq!(arguments.folder.join("mpss.service").exists(), !hosts.is_empty());
         let file = |number| arguments.folder.join(format!("node-{number}.toml"));
-        (1..=3).map(|number| Settings::load(Some(&file(number)), []).expect("settings that can be used")).collect()
+        (1..=3).map(|number| Settings::load(Some(&file(number)), []).expect("valid settings")).collect()
     }
 
     #[test]

@@ -33,7 +33,7 @@ pub(super) fn run(ask: &JoinGroupArguments, printer: &mut Printer) -> Result<(),
             .as_i64()
             .ok_or_else(|| Failure::check("the leader's response has no unused_number"))?;
         write(&ask.config, &new_settings(ask, &like, number)?)?;
-        printer.line(format!("{} is written, for replica {number}", ask.config.display()));
+        printer.line(format!("wrote {} for replica {number}", ask.config.display()));
     }
     let own = settings_of(&ask.config)?;
     let (number, url) = (own.node.number, format!("http://{}", own.listen.public));
@@ -41,7 +41,10 @@ pub(super) fn run(ask: &JoinGroupArguments, printer: &mut Printer) -> Result<(),
         || !own.founders.is_empty()
         || group.nodes.get(&number).is_some_and(|known| *known != url)
     {
-        return Err(Failure::usage(format!("{} has the settings of another node; move it away", ask.config.display())));
+        return Err(Failure::usage(format!(
+            "{} has the settings of another node; move or delete it",
+            ask.config.display()
+        )));
     }
     printer.line(format!("waiting for replica {number} to be started here: systemctl start mpss"));
     printer.flush();
@@ -60,7 +63,7 @@ pub(super) fn run(ask: &JoinGroupArguments, printer: &mut Printer) -> Result<(),
         )
     };
     if !voters()?.contains(&number) {
-        printer.line(format!("replica {number} catches up as a learner; if that outlasts this command, run it again"));
+        printer.line(format!("replica {number} is catching up as a learner; if this command times out, run it again"));
         printer.flush();
         change(json!({ "change": "add_learner", "node": number, "raft_address": own.listen.raft, "http_url": url }))?;
     }

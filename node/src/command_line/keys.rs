@@ -12,17 +12,22 @@ use super::{Align, Failure, Printer, Table};
 
 /// For each key: its name, the effect of losing it, and when an older version may be removed.
 pub(super) const KEYS: [(&str, &str, &str); 9] = [
-    ("password", "no password is right", "once all subscribers and staff have set a password since; else keep it"),
-    ("seal", "roaming fails for 10 minutes", "an hour after the last node has changed over"),
-    ("vault", "no PIN or SP's secret can be read", "a minute from now, and keep a copy for as long as older backups"),
-    ("tickets", "tickets must be fetched again", "once the tickets that were shown before are used or past their date"),
-    ("portal", "everybody signs in again", "once the sessions from before have ended; sooner signs them out"),
-    ("ivr", "calls under way break off", "ivr.call_lifetime_ms after the last node has changed over"),
+    ("password", "no password verifies", "once all subscribers and staff have set a password since; else keep it"),
+    ("seal", "roaming fails for 10 minutes", "an hour after the last node has switched"),
+    (
+        "vault",
+        "no PIN or SP secret can be decrypted",
+        "a minute from now, and keep a copy for as long as older backups",
+    ),
+    ("tickets", "tickets must be fetched again", "once the tickets issued earlier are used or expired"),
+    ("portal", "all users must sign in again", "once earlier sessions have expired; removing it sooner signs them out"),
+    ("ivr", "calls in progress fail", "ivr.call_lifetime_ms after the last node has switched"),
     ("bank", "the bank needs a new one", PARTNER_HAS_MOVED),
     ("upp", "the UPP needs a new one", PARTNER_HAS_MOVED),
-    ("sms", "the SMS centre needs a new one", PARTNER_HAS_MOVED),
+    ("sms", "the SMSC needs a new one", PARTNER_HAS_MOVED),
 ];
-const PARTNER_HAS_MOVED: &str = "once the partner has the new one, and mpss_other_key_requests_total stands still";
+const PARTNER_HAS_MOVED: &str =
+    "once the partner has the new one, and mpss_other_key_requests_total has stopped increasing";
 
 /// The versions of one key on one node.
 #[derive(Default, Deserialize)]
@@ -41,7 +46,7 @@ pub(super) fn run(command: &KeysSubcommand, printer: &mut Printer) -> Result<(),
             Ok(mut body) => {
                 drop(nodes.insert(*number, serde_json::from_value(body["keys"].take()).unwrap_or_default()))
             }
-            Err(why) => silent = Err(Failure::check(format!("the keys of node {number} are not known: {why}"))),
+            Err(why) => silent = Err(Failure::check(format!("cannot read the keys of node {number}: {why}"))),
         }
     }
     if let KeysSubcommand::Rotate { name, .. } = command {
@@ -79,12 +84,12 @@ fn rotate(group: &Group, nodes: &Nodes, name: &str, printer: &mut Printer) -> Re
     let lacking = those(nodes, name, |key| key.versions.get(&newest) != Some(&fingerprint));
     if !lacking.is_empty() {
         return Err(Failure::check(format!(
-            "{section}.{newest} is missing or another at node {lacking}: set it and restart"
+            "{section}.{newest} is missing or different on node {lacking}: set it and restart"
         )));
     }
     let Some((oldest, _)) = older.first() else {
         let hold = if name == "password" { String::new() } else { format!(" and {name}.give_out = {newest}") };
-        printer.line(format!("All nodes have version {newest} of {name} alone."));
+        printer.line(format!("All nodes have only version {newest} of {name}."));
         printer.line(format!("To rotate it, set {section}.{} (`openssl rand -hex 32`){hold} on each node, restart them one at a time, and run this again.", u32::from(newest) + 1));
         return Ok(());
     };
@@ -99,7 +104,7 @@ fn rotate(group: &Group, nodes: &Nodes, name: &str, printer: &mut Printer) -> Re
     }
     let condition = KEYS.iter().find(|key| key.0 == name).map_or("", |key| key.2);
     let digests = if *oldest == 1 && matches!(name, "vault" | "portal") {
-        format!(" Its digits go to {name}.digest_key.")
+        format!(" Move its value to {name}.digest_key.")
     } else {
         String::new()
     };
@@ -116,18 +121,18 @@ fn reseal(group: &Group, printer: &mut Printer) -> Result<(), Failure> {
         let [seen, anew, unreadable, waiting] =
             ["seen", "resealed", "unreadable", "waiting"].map(|name| page[name].as_u64().unwrap_or(0));
         if unreadable > 0 {
-            return Err(Failure::check(format!("{unreadable} values open with no version: one was removed too early")));
+            return Err(Failure::check(format!(
+                "{unreadable} values cannot be decrypted with any key version: one was removed too early"
+            )));
         }
         if waiting > 0 {
-            return Err(Failure::check(format!(
-                "{waiting} keys of SPs wait for their second person: have them decided first"
-            )));
+            return Err(Failure::check(format!("{waiting} SP keys await approval: have them decided first")));
         }
         if anew == 0 {
             return Ok(());
         }
         resealed += anew;
-        printer.line(format!("  {seen} values, {resealed} sealed anew"));
+        printer.line(format!("  {seen} values, {resealed} re-encrypted"));
         printer.flush();
     }
 }

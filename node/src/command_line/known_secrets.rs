@@ -38,14 +38,14 @@ pub(super) fn check(folder: &Path, settings: &Settings) -> Result<(), Failure> {
     let known = read(folder).map_err(|error| Failure::start(format!("{}: {error}", file.display())))?;
     if let Some(setting) = fingerprints::vault_apart(&fingerprints::of(settings), &known) {
         return Err(Failure::usage(format!(
-            "setting {setting} is missing; the vault in {} is sealed with it",
+            "setting {setting} is missing; the vault in {} is encrypted with it",
             folder.display()
         )));
     }
     match changed(&known, &fingerprints::of(settings)) {
         Some(setting) => Err(Failure::usage(format!(
-            "setting {setting} is another secret than the one this province has used: passwords, cards and tickets from before \
-             would be worth nothing. If that is meant, remove {}",
+            "setting {setting} differs from the secret that this province has used: existing passwords, cards and tickets \
+             would become unusable. If that is intended, remove {}",
             file.display()
         ))),
         None => Ok(()),
@@ -93,7 +93,7 @@ mod tests {
 
     #[test]
     fn backup_from_before_a_rotation_needs_the_old_key_version() {
-        let folder = tempfile::tempdir().expect("a folder");
+        let folder = tempfile::tempdir().expect("a directory");
         let with = |names: &[&str]| {
             settings(
                 &names
@@ -109,7 +109,7 @@ mod tests {
 
     #[test]
     fn secret_may_be_added_but_not_changed() {
-        let folder = tempfile::tempdir().expect("a folder");
+        let folder = tempfile::tempdir().expect("a directory");
         let (first, second) = (settings(&pepper(1, "5a")), settings(&(pepper(1, "5a") + &pepper(2, "5b"))));
         check(folder.path(), &first).expect("nothing is known yet");
         note(folder.path(), &first).expect("noted");
@@ -117,9 +117,9 @@ mod tests {
         note(folder.path(), &second).expect("noted");
         check(folder.path(), &settings(&pepper(2, "5b"))).expect("one less");
 
-        let restored = tempfile::tempdir().expect("a folder");
+        let restored = tempfile::tempdir().expect("a directory");
         copy(folder.path(), restored.path()).expect("copied");
         let wrong = check(restored.path(), &settings(&pepper(1, "5c"))).expect_err("another secret");
-        assert!(wrong.to_string().contains("setting password.peppers.1 is another secret"), "{wrong}");
+        assert!(wrong.to_string().contains("setting password.peppers.1 differs from"), "{wrong}");
     }
 }

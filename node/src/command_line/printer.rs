@@ -256,7 +256,7 @@ mod tests {
                 Err(io::ErrorKind::BrokenPipe.into())
             }
         }
-        Printer::to(Box::new(Gone)).line("nobody reads this");
+        Printer::to(Box::new(Gone)).line("unread output");
     }
 
     #[test]

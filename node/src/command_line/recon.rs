@@ -27,7 +27,7 @@ pub(super) fn run(arguments: &ReconArguments, printer: &mut Printer) -> Result<(
     let (party, day) = by_total_line(&bytes).or_else(by_name).unzip();
     let (Some(party), Some(day)) = (arguments.counterparty.clone().or(party), arguments.day.or(day)) else {
         return Err(Failure::usage(format!(
-            "{file} does not say whose it is and of which day: give --counterparty and --day"
+            "{file} does not name its counterparty and day: pass --counterparty and --day"
         )));
     };
     let layout = arguments.layout.as_ref().map(|name| format!("&layout={}", encoded(name))).unwrap_or_default();
@@ -47,7 +47,7 @@ pub(super) fn run(arguments: &ReconArguments, printer: &mut Printer) -> Result<(
             response.map_err(|error| Failure::check(format!("{error}; it is safe to send the file again")))?;
         if !response.is_success() {
             let (code, detail) = (response.code(), response.text("detail"));
-            return Err(Failure::check(format!("{file} was not taken: {code}: {detail}")));
+            return Err(Failure::check(format!("{file} was rejected: {code}: {detail}")));
         }
         let body = response.body;
         let run = if arguments.check { Value::Null } else { follow(&caller, url, text(&body["run_id"]), &bar).await? };
@@ -78,11 +78,11 @@ fn in_yuan(fen: &Value) -> String {
 
 /// Polls a run until matching has finished, and returns it.
 async fn follow(caller: &Client, url: &str, run: &str, bar: &ProgressBar) -> Result<Value, Failure> {
-    bar.set_style(ProgressStyle::with_template("{msg:9} {wide_bar} {pos}/{len}").expect("a template of ours"));
+    bar.set_style(ProgressStyle::with_template("{msg:9} {wide_bar} {pos}/{len}").expect("a valid template"));
     loop {
         let answer = caller.get(&[url.to_owned()], &format!("/v1/reconciliations/{run}")).await?;
         if !answer.is_success() {
-            return Err(Failure::check(format!("the file was taken, but run {run} cannot be read: {answer}")));
+            return Err(Failure::check(format!("the file was imported, but run {run} cannot be read: {answer}")));
         }
         if !matches!(answer.text("status"), "reading" | "matching") {
             return Ok(answer.body);
@@ -97,7 +97,7 @@ async fn follow(caller: &Client, url: &str, run: &str, bar: &ProgressBar) -> Res
 
 fn print_check(checked: &Value, printer: &mut Printer) -> Result<(), Failure> {
     let (amount, fees) = (in_yuan(&checked["sums"]["amount_fen"]), in_yuan(&checked["sums"]["fee_fen"]));
-    printer.line(format!("{} lines, {amount} yuan, fees {fees}; nothing was kept", checked["lines"]));
+    printer.line(format!("{} lines, {amount} yuan, fees {fees}; nothing was stored", checked["lines"]));
     for place in checked["unreadable"].as_array().into_iter().flatten() {
         printer.line(format!("line {} {}: {}", place["line"], text(&place["column"]), text(&place["reason"])));
     }
@@ -107,7 +107,7 @@ fn print_check(checked: &Value, printer: &mut Printer) -> Result<(), Failure> {
 fn print_run(taken: &Value, run: &Value, printer: &mut Printer) -> Result<(), Failure> {
     let [id, party, day, status] = ["run_id", "counterparty", "day", "status"].map(|name| text(&run[name]));
     if taken["repeated"] == true {
-        printer.line(format!("these bytes were taken before, as version {}", taken["version"]));
+        printer.line(format!("this file was already imported as version {}", taken["version"]));
     }
     printer.line(format!("run {id}: {party} {day}, version {}, {status}", run["version"]));
     let mut table = Table::new(&[("class", Align::Left), ("lines", Align::Right), ("yuan", Align::Right)]);
@@ -116,7 +116,7 @@ fn print_run(taken: &Value, run: &Value, printer: &mut Printer) -> Result<(), Fa
     }
     printer.table(&table);
     if run["too_many_differences"] == true {
-        printer.line("too much differs, so nothing is posted: is it the right file and layout?");
+        printer.line("too many differences, so nothing is posted: check the file and the layout");
     } else if run["no_agreement"] == true {
         printer.line("there is no agreement, so nothing is posted");
     } else if run["posted"] == true {

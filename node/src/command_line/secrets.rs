@@ -41,7 +41,7 @@ impl Difference {
 
     fn told(&self) -> String {
         let nodes = self.nodes.iter().map(|node| format!("node {node}")).collect::<Vec<_>>().join(" and ");
-        format!("setting {} is another secret than that of {nodes}; all nodes of a province share it", self.setting)
+        format!("setting {} differs from that of {nodes}; all nodes of a province must share it", self.setting)
     }
 }
 
@@ -80,7 +80,7 @@ pub(super) async fn check_at_start(caller: &Client, settings: &Settings) -> Resu
     let urls = urls.filter(|(node, _)| *node != settings.node.number).collect();
     let (own, group) = (fingerprints::of(settings), of_group(caller, settings, urls).await);
     if let Some(setting) = group.values().find_map(|theirs| fingerprints::vault_apart(&own, theirs)) {
-        return Err(Failure::usage(format!("setting {setting} is missing; the other nodes seal the vault with it")));
+        return Err(Failure::usage(format!("setting {setting} is missing; the other nodes encrypt the vault with it")));
     }
     let found = compare(&own, &group);
     match found.iter().find(|difference| difference.is_wrong_here(1)) {
@@ -115,7 +115,7 @@ pub(super) async fn watch(caller: Client, replica: Replica, settings: Settings, 
         let is_confirmed = is_compared && differences.is_empty();
         for folder in folders.iter().filter(|_| is_confirmed) {
             if let Err(error) = known_secrets::note(folder, &settings) {
-                tracing::error!(folder = %folder.display(), %error, "the fingerprints of the secrets cannot be noted");
+                tracing::error!(folder = %folder.display(), %error, "cannot store the fingerprints of the secrets");
             }
         }
         tokio::time::sleep(if was_compared { PAUSE } else { FIRST_PAUSE }).await;

@@ -59,7 +59,7 @@ pub fn run(arguments: &ServeArguments, extension: &mut dyn Extension, printer: &
         .thread_name("mpss")
         .enable_all()
         .build()
-        .map_err(|error| Failure::start(format!("no threads: {error}")))?;
+        .map_err(|error| Failure::start(format!("cannot start the runtime: {error}")))?;
     let ended = runtime.block_on(serve(arguments, settings, extension, printer));
     // Do not wait for remaining tasks, such as requests to other provinces.
     runtime.shutdown_background();
@@ -119,8 +119,8 @@ async fn serve(
     ));
     tokio::select! {
         biased;
-        why = node.wait_fatal() => Err(Failure::stopped(format!("node {number} of province {province} must not go on: {why}"))),
-        why = other_secrets => Err(Failure::stopped(format!("node {number} of province {province} must not go on: {why}"))),
+        why = node.wait_fatal() => Err(Failure::stopped(format!("node {number} of province {province} stopped on a fatal error: {why}"))),
+        why = other_secrets => Err(Failure::stopped(format!("node {number} of province {province} stopped on a fatal error: {why}"))),
         signal = stop.wait() => {
             tracing::info!(signal, "stopping");
             // Without a quorum the record cannot be written.

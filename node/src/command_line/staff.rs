@@ -60,7 +60,7 @@ impl OperatorDoor {
             printer.flush();
         }
         match taken["act_id"].as_str() {
-            Some(act) => eprintln!("{act} waits for a second person at {}/operator/waiting", self.url),
+            Some(act) => eprintln!("{act} awaits approval at {}/operator/waiting", self.url),
             None => eprintln!("done"),
         }
         Ok(())
@@ -104,7 +104,7 @@ fn acts(role: Option<&str>, as_json: bool, printer: &mut Printer) -> Result<(), 
         let others: Vec<_> = rule.outsiders.iter().map(|outsider| outsider.name()).collect();
         role.is_none_or(|role| begins.contains(&role) || approves.contains(&role)).then(|| {
             json!({
-                "act": rule.name, "begins": begins, "approves": approves, "others": others, "needs_person": act.needs_person(),
+                "permission": rule.name, "initiators": begins, "approvers": approves, "others": others, "needs_user": act.needs_person(),
                 "title": rule.en, "title_zh": rule.zh,
             })
         })
@@ -113,7 +113,7 @@ fn acts(role: Option<&str>, as_json: bool, printer: &mut Printer) -> Result<(), 
     if as_json {
         printer.line(rows.to_string())
     } else {
-        printer.table(&table(&rows, &["/act", "/approves", "/others", "/begins"]))
+        printer.table(&table(&rows, &["/permission", "/approvers", "/others", "/initiators"]))
     }
     Ok(())
 }

@@ -23,7 +23,7 @@ pub(super) fn run(arguments: &StatusArguments, printer: &mut Printer) -> Result<
 pub(super) fn check_url(url: &str) -> Result<(), Failure> {
     if !url.starts_with("http://") && !url.starts_with("https://") {
         return Err(Failure::usage(format!(
-            "--url {url}: a node is named as http://host:port, or https://host:port for its operator's door"
+            "--url {url}: expected http://host:port, or https://host:port for an operator listener"
         )));
     }
     Ok(())
@@ -150,7 +150,7 @@ fn read_cluster(body: &Value) -> Seen {
     let own = number(&body["told_by"]);
     let replicas = body["replicas"].as_array().map(Vec::as_slice).unwrap_or_default();
     let itself = replicas.iter().find(|replica| replica["node"].as_u64() == Some(own));
-    let role = itself.and_then(|replica| replica["role"].as_str()).unwrap_or("no member");
+    let role = itself.and_then(|replica| replica["role"].as_str()).unwrap_or("not a member");
     Seen {
         province: body["province"].as_str().unwrap_or_default().to_owned(),
         node: own,
@@ -187,7 +187,7 @@ fn judge(nodes: &[Seen], lag_max: u64) -> Vec<String> {
             wrong.push(format!("{}: not ready: {}", node.url, node.health));
         }
         match &node.books {
-            None => wrong.push(format!("{}: does not tell its books", node.url)),
+            None => wrong.push(format!("{}: reports no trial balance", node.url)),
             Some((debits, credits)) if debits != credits => {
                 wrong.push(format!("{}: debits {debits} and credits {credits} do not balance", node.url));
             }
@@ -220,7 +220,7 @@ fn judge(nodes: &[Seen], lag_max: u64) -> Vec<String> {
 
 fn print(arguments: &StatusArguments, nodes: &[Seen], wrong: &[String], printer: &mut Printer) {
     if arguments.json {
-        let all = serde_json::json!({ "nodes": nodes, "wrong": wrong });
+        let all = serde_json::json!({ "nodes": nodes, "problems": wrong });
         printer.line(all.to_string());
         return;
     }
@@ -255,7 +255,7 @@ fn row(node: &Seen, all: &[Seen]) -> Vec<(String, Option<Paint>)> {
     if node.error.is_some() {
         let name = if node.province.is_empty() { "?".to_owned() } else { format!("{}-{}", node.province, node.node) };
         // The error is printed below the table.
-        let mut cells = vec![(name, None), (node.url.clone(), None), ("does not answer".to_owned(), Some(Paint::Bad))];
+        let mut cells = vec![(name, None), (node.url.clone(), None), ("unreachable".to_owned(), Some(Paint::Bad))];
         cells.resize(12, (String::new(), None));
         return cells;
     }
@@ -265,7 +265,7 @@ fn row(node: &Seen, all: &[Seen]) -> Vec<(String, Option<Paint>)> {
     let role = (node.role == "leader").then_some(Paint::Good);
     let health = if node.healthy { Paint::Good } else { Paint::Bad };
     let books = match &node.books {
-        None => ("not told".to_owned(), Some(Paint::Bad)),
+        None => ("unknown".to_owned(), Some(Paint::Bad)),
         Some((debits, credits)) if debits == credits => (format!("balanced at {debits}"), Some(Paint::Good)),
         Some((debits, credits)) => (format!("{debits} ≠ {credits}"), Some(Paint::Bad)),
     };
@@ -290,7 +290,7 @@ fn state_version(node: &Seen) -> String {
     match (node.state_version, node.state_versions) {
         (Some(in_force), Some((oldest, newest))) => format!("{in_force} of {oldest} to {newest}"),
         (Some(in_force), None) => in_force.to_string(),
-        (None, _) => "not told".to_owned(),
+        (None, _) => "unknown".to_owned(),
     }
 }
 
@@ -328,7 +328,7 @@ mod tests {
             (silent, "http://gone: refused"),
             (Seen { healthy: false, health: "starting".into(), ..node(2) }, "not ready: starting"),
             (Seen { books: Some(("5.00".into(), "4.99".into())), ..node(2) }, "do not balance"),
-            (Seen { books: None, ..node(2) }, "does not tell its books"),
+            (Seen { books: None, ..node(2) }, "reports no trial balance"),
             (Seen { applied: 5, ..node(2) }, "115 log entries behind"),
             (Seen { digest: Some("cd".into()), ..node(2) }, "different states at log position 119"),
         ];
@@ -343,7 +343,7 @@ mod tests {
 
     #[test]
     fn state_version_shows_the_supported_range() {
-        assert_eq!(state_version(&node(1)), "not told");
+        assert_eq!(state_version(&node(1)), "unknown");
         let body = json!({
             "told_by": 1, "state_version": 1,
             "replicas": [{ "node": 1, "oldest_state_version": 1, "newest_state_version": 2 }],

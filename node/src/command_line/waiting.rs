@@ -51,12 +51,11 @@ pub(super) fn others(settings: &Settings, status: &mpss_cluster::ReplicaStatus) 
 /// Probes a node. Returns why it cannot be the expected member, or `None` if it is.
 async fn look(caller: &Client, settings: &Settings, node: u64, url: &str) -> Option<String> {
     let Ok(answer) = caller.probe(url, "/v1/cluster", LOOK).await else {
-        return Some(format!("node {node} at {url} does not answer"));
+        return Some(format!("node {node} at {url} is unreachable"));
     };
     let (own, province) = (answer.body["told_by"].as_u64()?, answer.text("province").to_owned());
     let is_expected = own == node && province == settings.node.province;
-    let advice = if own == settings.node.number { ", as this one does: check node.number" } else { "" };
-    (!is_expected).then(|| {
-        format!("at {url} there should be node {node}, but it says it is node {own} of province {province}{advice}")
-    })
+    let advice = if own == settings.node.number { ", the number of this node: check node.number" } else { "" };
+    (!is_expected)
+        .then(|| format!("expected node {node} at {url}, but found node {own} of province {province}{advice}"))
 }

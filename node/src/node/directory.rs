@@ -29,7 +29,7 @@ async fn put_in_force(context: &Context, peers: &HttpPeers, tls: &NodeTls) {
         let mut provinces = peers.provinces();
         provinces.extend(context.peer_urls());
         if provinces != peers.provinces() {
-            tracing::info!(provinces = provinces.len(), "a new directory is in force");
+            tracing::info!(provinces = provinces.len(), "a new directory is active");
             peers.set_provinces(provinces);
         }
         tls.offer_list(&context.replica.read(|state| state.directory().clone()).revoked);
@@ -44,7 +44,7 @@ async fn keep_announced(context: &Context, tls: &NodeTls) {
             Ok(()) => 0,
             Err(error) => {
                 if failures >= 4 && failures.is_power_of_two() {
-                    tracing::warn!(%error, "the directory stays as it was");
+                    tracing::warn!(%error, "cannot update the directory");
                 }
                 failures.saturating_add(1)
             }
@@ -74,7 +74,7 @@ async fn announce(context: &Context, tls: &NodeTls) -> Result<(), Box<dyn Error 
     } else {
         let reply = context.dispatch.post_once(ProvinceId::NATIONAL, PATH, serde_json::to_vec(&own)?).await?;
         if reply.status != 200 {
-            return Err(format!("the national platform answers {}", reply.status).into());
+            return Err(format!("the national platform responded with status {}", reply.status).into());
         }
         if leads { vec![DirectoryChange::Copied(serde_json::from_slice(&reply.body)?)] } else { Vec::new() }
     };

@@ -112,7 +112,7 @@ impl Doors {
                     // The receiver is gone if the node was killed.
                     let _ = ended.send(());
                 };
-                (context.seams.spawner.spawn("door", Box::pin(task)), end)
+                (context.seams.spawner.spawn("listener", Box::pin(task)), end)
             })
             .collect();
         let keeper =

@@ -52,7 +52,7 @@ async fn found(context: Context, plan: NumberPlan) {
             match context.replica.propose(Command::internal(verb)).await {
                 Ok(reply) => tracing::info!(epoch = plan.epoch, outcome = ?reply.outcome, "number plan proposed"),
                 Err(error) => {
-                    tracing::warn!(%error, "the number plan is not in force yet");
+                    tracing::warn!(%error, "the number plan is not active yet");
                     context.seams.clock.sleep(PAUSE).await;
                 }
             }

@@ -46,7 +46,7 @@ impl NodeTls {
         let folder = Folder::new(dir, settings.node.province_id());
         let credentials = Credentials::open(folder, settings.node.number, Arc::new(TokioClock::new()))?;
         if credentials.answer().is_none() && !settings.other_provinces().is_empty() {
-            tracing::warn!("no other province knows this node's certificate before `mpss join nation`");
+            tracing::warn!("other provinces will not trust this node's certificate until `mpss join nation` is run");
         }
         Ok(Self { credentials: Some(credentials), renew: Arc::default(), development_node })
     }
@@ -151,7 +151,7 @@ impl NodeTls {
                         warned_days = days;
                         tracing::warn!(
                             days,
-                            "the province's CA ends, and roaming with it: have the root sign a request"
+                            "the province's CA expires soon, which will stop roaming: have the root sign a new request"
                         );
                     }
                 }
@@ -163,9 +163,9 @@ impl NodeTls {
                 let refreshed = credentials.refresh(renew);
                 unusable.set(u8::from(refreshed.is_err()));
                 match refreshed {
-                    Ok(true) => tracing::info!("a new certificate is in force"),
+                    Ok(true) => tracing::info!("a new certificate is active"),
                     Ok(false) => {}
-                    Err(error) => tracing::error!(%error, "tls.dir cannot be used; the former files stay in force"),
+                    Err(error) => tracing::error!(%error, "tls.dir cannot be used; the previous files remain active"),
                 }
             }
         }
@@ -183,7 +183,7 @@ struct OwnCertificates(Arc<Credentials>);
 impl OwnCertificates {
     fn change(&self, change: impl FnOnce(&Folder, i64) -> Result<Answer, TlsError>) -> Result<(), String> {
         if self.0.change_files(change).map_err(|error| error.to_string())? {
-            tracing::info!("files from another node are in force below tls.dir");
+            tracing::info!("installed files from another node in tls.dir");
         }
         Ok(())
     }

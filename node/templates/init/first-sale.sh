@@ -1,6 +1,6 @@
 #!/bin/sh
 # The first sale of a province, as the built-in users of development mode: a merchant and a product, each approved by a second user,
-# a subscriber with money, and the purchase. It may run again: the same request id gets the same answer.
+# a subscriber with money, and the purchase. It is safe to run again: every request is idempotent.
 set -eu
 # api TOKEN PATH BODY
 api() { curl -fsS "{{ url }}/v1/$2" ${1:+-H "Authorization: Bearer $1"} -H "Idempotency-Key: first-sale-$2" -H "Content-Type: application/json" -d "$3" | tee /dev/stderr; echo >&2; }

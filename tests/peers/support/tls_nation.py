@@ -76,7 +76,7 @@ class Node:
         wanted = [line for line in lines if all(f'{label}="{value}"' in line for label, value in labels.items())]
         return sum(float(line.split()[-1]) for line in wanted)
 
-    def reload(self, awaited="a new certificate is in force"):
+    def reload(self, awaited="a new certificate is active"):
         before = Path(self.log).read_text().count(awaited)
         self.process.child.send_signal(signal.SIGHUP)
         until(f"{self.log}: {awaited}", TIMEOUT, lambda: Path(self.log).read_text().count(awaited) > before)

@@ -121,7 +121,7 @@ async fn a_province_begins_again_from_the_backup_of_one_node() {
         .expect("settings");
     private(&wrong);
     let refused = printed(&run(binary::mpss(), &["restore", "--from", &backup, "--config", &wrong]));
-    assert!(refused.contains("password.peppers.1 is another secret"), "{refused}");
+    assert!(refused.contains("password.peppers.1 differs from"), "{refused}");
 
     for number in 1..=3 {
         let settings = province.file(&format!("node-{number}.toml"));

@@ -81,7 +81,7 @@ async fn what_init_writes_is_a_province_that_sells() {
         let refused = run(binary::mpss(), &["serve", "--config", &file("node-3.toml")]);
         let text = printed(&refused);
         assert_eq!(refused.status.code(), Some(2), "{text}");
-        let why = "setting password.peppers.1 is another secret than that of node 1 and node 2";
+        let why = "setting password.peppers.1 differs from that of node 1 and node 2";
         if text.contains(why) { Ok(()) } else { Err(text) }
     })
     .await;
@@ -93,7 +93,7 @@ async fn what_init_writes_is_a_province_that_sells() {
     assert_eq!(refused.status.code(), Some(2));
     assert!(printed(&refused).contains("is the address of initial member 3"), "{}", printed(&refused));
     let status = run(binary::mpss(), &["status", "--url", &url]);
-    assert!(printed(&status).contains("does not answer") && !status.status.success(), "{}", printed(&status));
+    assert!(printed(&status).contains("unreachable") && !status.status.success(), "{}", printed(&status));
 
     // Its log is no older than that of the others, and yet it is gone; and with one of three nothing can be sold.
     let asks = async |path: &str| get(&format!("{url}{path}")).await;
@@ -115,6 +115,6 @@ async fn what_init_writes_is_a_province_that_sells() {
     one.kill();
     std::fs::write(file("node-2.toml"), reversed_pepper(&file("node-2.toml"))).expect("settings");
     let refused = run(binary::mpss(), &["serve", "--config", &file("node-2.toml")]);
-    let why = "setting password.peppers.1 is another secret than the one this province has used";
+    let why = "setting password.peppers.1 differs from the secret that this province has used";
     assert!(refused.status.code() == Some(2) && printed(&refused).contains(why), "{}", printed(&refused));
 }

@@ -185,7 +185,7 @@ async fn handle(State(isag): State<IsagState>, Path(name): Path<String>, request
     match isag.0.respond(interface, &parts.headers, body).await {
         Ok(body) => xml(StatusCode::OK, body),
         Err((fault, names)) => {
-            tracing::info!(interface = interface.name(), code = fault.code(), text = fault.text(), "answered a fault");
+            tracing::info!(interface = interface.name(), code = fault.code(), text = fault.text(), "returned a fault");
             metrics::counter!("mpss_isag_faults_total", "code" => fault.code().to_owned()).increment(1);
             fault_response(&fault, names)
         }
@@ -261,12 +261,12 @@ fn is_xml(headers: &HeaderMap) -> Result<(), Fault> {
         return Err(Fault::from(mpss_gateways::soap::NotSoap::Version));
     }
     if !["text/xml", "application/xml"].iter().any(|known| media.eq_ignore_ascii_case(known)) {
-        return reject("a message is text/xml");
+        return reject("the content type must be text/xml");
     }
     let charset = parts.filter_map(|part| part.split_once('=')).find(|(name, _)| name.eq_ignore_ascii_case("charset"));
     match charset.map(|(_, charset)| charset.trim_matches(['"', '\'']).to_ascii_lowercase()) {
         None => Ok(()),
         Some(charset) if matches!(charset.as_str(), "utf-8" | "utf8" | "us-ascii") => Ok(()),
-        Some(_) => reject("a message is in UTF-8"),
+        Some(_) => reject("the message must be in UTF-8"),
     }
 }

@@ -3,7 +3,7 @@
 //!
 //! ```text
 //!  step ─▶ local number? ─▶ state (kept by the gateway) + digits ─▶ menu ─▶ Next ──────────────▶ prompts
-//!             └─no: names the home province                             └─▶ Deed ─▶ Home ─▶ after ─┘
+//!             └─no: names the home province                             └─▶ operation ─▶ after ─────┘
 //! ```
 //!
 //! Nodes store no call state. The idempotency key of an operation is derived from the call id and the step number, so a
@@ -91,7 +91,7 @@ impl Calls {
                 Some(next) => next.into(),
                 None => self.run_operation(of, standing, operation, offer).await?,
             },
-            (Heard::Do(_), None) => unreachable!("a call begins with a question"),
+            (Heard::Do(_), None) => unreachable!("the first step only prompts"),
         };
         if of.step < self.context.settings.ivr.call_steps_max {
             return Ok(stepped);
@@ -116,7 +116,7 @@ impl Calls {
             let plan = state.plan();
             (plan.epoch > 0).then(|| plan.lookup(caller, state.now().max(wall)))
         });
-        let home = home.ok_or_else(|| RequestError::Unavailable("no number plan is in force yet".into()))?;
+        let home = home.ok_or_else(|| RequestError::Unavailable("no number plan is active yet".into()))?;
         let home = home.filter(|found| found.operator == Operator::ChinaTelecom).map(|found| found.home);
         let is_here = home == Some(self.context.province);
         Ok((!is_here).then(|| menu::elsewhere(language, home.map(|province| province.to_string()))))
@@ -165,7 +165,7 @@ impl Calls {
     /// Returns the prompts that read out a subscriber's balances.
     async fn balance(&self, of: Msisdn) -> Result<Vec<Part>, RequestError> {
         let SmsAnswer::Accounts(accounts) = self.words.own_accounts(of).await? else {
-            unreachable!("accounts are answered with accounts")
+            unreachable!("the account query returns accounts")
         };
         let mut says = Vec::new();
         for account in &accounts {

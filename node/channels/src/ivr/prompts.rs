@@ -44,7 +44,7 @@ sentences! {
         "To agree to the purchase, press 1. To refuse it, 2. To go back, press star.";
     EnterCode = "enter_code"
         "请输入短信中的六位验证码，以井号键结束，返回请按星号键。"
-        "Please enter the six digits of the text message, then hash. To go back, press star.";
+        "Please enter the six-digit code from the SMS, then hash. To go back, press star.";
     EnterPassword = "enter_password"
         "请输入六位支付密码，以井号键结束，返回请按星号键。"
         "Please enter the six digits of your payment password, then hash. To go back, press star.";
@@ -57,18 +57,18 @@ sentences! {
     AccountVirtual = "account_virtual" "虚拟账户" "Virtual account";
     AccountCommunication = "account_communication" "通信账户" "Communication account";
     AccountBank = "account_bank" "银行账户" "Bank account";
-    StatusPending = "status_pending" "待确认。" "waits for your confirmation.";
+    StatusPending = "status_pending" "待确认。" "awaiting your confirmation.";
     StatusActive = "status_active" "正常。" "in use.";
     StatusFrozen = "status_frozen" "已冻结。" "frozen.";
     Available = "available" "可用余额" "The available balance is";
     AccountFrozen = "account_frozen" "账户已冻结。" "The account is frozen.";
     AccountThawed = "account_thawed" "账户已解冻。" "The account is no longer frozen.";
-    PurchaseAgreed = "purchase_agreed" "已确认交易" "The purchase is agreed to:";
-    PurchaseRefused = "purchase_refused" "已拒绝交易" "The purchase is refused:";
-    ResultByText = "result_by_text" "结果将以短信通知。" "The result will be told by text message.";
+    PurchaseAgreed = "purchase_agreed" "已确认交易" "Purchase confirmed:";
+    PurchaseRefused = "purchase_refused" "已拒绝交易" "Purchase declined:";
+    ResultByText = "result_by_text" "结果将以短信通知。" "You will receive the result by SMS.";
     HomeElsewhere = "home_elsewhere" "本号码的归属省为" "The home province of this number is";
     CallHome = "call_home" "请拨打归属省的服务号码。" "Please call the service number of that province.";
-    NoSubscriber = "no_subscriber" "本号码不能使用本服务。" "This service is not for this number.";
+    NoSubscriber = "no_subscriber" "本号码不能使用本服务。" "This service is not available for this number.";
 }
 
 /// One part of a prompt.

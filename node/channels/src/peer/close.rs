@@ -62,7 +62,7 @@ impl Message {
         let claimed = self.header(ASKING_HEADER).map(|code| field::province(ASKING_HEADER, code)).transpose()?;
         let calling_province = claimed.or(self.caller.province());
         let calling_province = calling_province
-            .ok_or_else(|| Problem::field(EdgeCode::MissingField, ASKING_HEADER, "the province that asks"))?;
+            .ok_or_else(|| Problem::field(EdgeCode::MissingField, ASKING_HEADER, "the calling province"))?;
         self.check_province(ASKING_HEADER, Some(calling_province)).map(|()| calling_province)
     }
 

@@ -88,7 +88,7 @@ pub(super) async fn probe(
             .post_once(province, PROBE_PATH, serde_json::json!(Probe { onward: false }).to_string().into())
             .await
         {
-            Ok(reply) => (reply.status != 200).then(|| format!("answered {}", reply.status)),
+            Ok(reply) => (reply.status != 200).then(|| format!("responded with status {}", reply.status)),
             Err(error) => Some(error.to_string()),
         };
         (province.to_string(), Way { urls, failure })

@@ -235,12 +235,12 @@ impl Message {
     fn check_province(&self, name: &'static str, claimed: Option<ProvinceId>) -> Result<(), Problem> {
         match self.caller.province() {
             Some(authenticated) if claimed != Some(authenticated) => {
-                metrics::counter!("mpss_tls_refused_total", "door" => "peer", "reason" => "not_your_province")
+                metrics::counter!("mpss_tls_refused_total", "listener" => "peer", "reason" => "not_your_province")
                     .increment(1);
                 Err(Problem::field(
                     EdgeCode::NotYourProvince,
                     name,
-                    format!("the certificate is that of province {authenticated}"),
+                    format!("the certificate belongs to province {authenticated}"),
                 ))
             }
             _ => Ok(()),
@@ -257,7 +257,7 @@ fn issued_by<T: IssuedId + std::str::FromStr<Err = IdError>>(
     if id.province() == Some(serving) {
         Ok(id)
     } else {
-        Err(Problem::field(EdgeCode::InvalidId, name, "issued by another province than the one that asks"))
+        Err(Problem::field(EdgeCode::InvalidId, name, "not issued by the calling province"))
     }
 }
 
@@ -302,7 +302,7 @@ async fn pay(State(peer): State<PeerState>, mut message: Message) -> HandlerResu
     span.record("payment_id", tracing::field::display(pay.payment));
     if let Some(confirmation) = &request.confirmation {
         if request.sealed_password.is_some() || request.payment_code.is_some() || request.bill.is_some() {
-            let detail = "neither sealed_password, payment_code nor bill goes with it";
+            let detail = "cannot be combined with sealed_password, payment_code or bill";
             return Err(Problem::field(EdgeCode::ConflictingFields, "confirmation", detail));
         }
         let merchant = text::text("confirmation.merchant", &confirmation.merchant, text::TITLE_CHARS_MAX)?;
@@ -331,7 +331,7 @@ async fn pay(State(peer): State<PeerState>, mut message: Message) -> HandlerResu
             peer.home.pay_for_bill(message.caller, pay, customer, password).await
         }
         (Some(_), bill) if request.sealed_password.is_some() || bill.is_some() => {
-            let detail = "neither sealed_password nor bill goes with payment_code";
+            let detail = "cannot be combined with sealed_password or bill";
             return Err(Problem::field(EdgeCode::ConflictingFields, "payment_code", detail));
         }
         (Some(code), _) => {
@@ -491,7 +491,9 @@ impl PeerState {
     /// Parses a payment code, which must belong to this province.
     fn code(&self, digits: &str) -> Result<CodeDigits, Problem> {
         let local = CodeDigits::parse(digits).filter(|code| code.home() == self.context.province);
-        local.ok_or_else(|| Problem::field(EdgeCode::InvalidValue, "payment_code", "no payment code of this province"))
+        local.ok_or_else(|| {
+            Problem::field(EdgeCode::InvalidValue, "payment_code", "not a payment code of this province")
+        })
     }
 
     fn response(&self, result: Result<Reply, RequestError>) -> Result<PeerAnswer, Problem> {

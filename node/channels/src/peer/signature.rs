@@ -38,7 +38,7 @@ pub(super) fn verified(
     let Some(signature) =
         key.and_then(|key| covered.verified(header(SIGNATURE_INPUT), header(SIGNATURE), key)).filter(is_recent)
     else {
-        metrics::counter!("mpss_tls_refused_total", "door" => "peer", "reason" => "bad_signature").increment(1);
+        metrics::counter!("mpss_tls_refused_total", "listener" => "peer", "reason" => "bad_signature").increment(1);
         return Err(Problem::field(
             EdgeCode::BadSignature,
             SIGNATURE,
@@ -67,7 +67,7 @@ impl Message {
             return Err(Problem::field(
                 EdgeCode::BadSignature,
                 "mpss-order",
-                "ids and number must be spelled as they are shown",
+                "ids and the number must be in canonical form",
             ));
         }
         let is_new = context.replica.read(|state| state.signer(serving, signature.key).is_none());

@@ -31,7 +31,7 @@ pub(super) async fn cosign(State(PeerState { context, .. }): State<PeerState>, m
         context.propose(&CallerRequest::without_id(message.caller), Verb::WitnessTree(Box::new(command))).await?;
     if reply.outcome == Outcome::Refused(Refusal::AnotherHistory) {
         metrics::counter!("mpss_audit_histories_refused_total", "of" => head.province.to_string()).increment(1);
-        tracing::error!(alarm = "audit_not_witnessed", of = %head.province, head.size, "a province shows another audit log");
+        tracing::error!(alarm = "audit_not_witnessed", of = %head.province, head.size, "a province's audit log has diverged");
     }
     let known = context.replica.read_at(accepted(reply)?.index, |state| state.witnessed_tree(head.province)).await;
     let known = Head::of(head.province, &known.map_err(RequestError::from)?);

@@ -39,17 +39,17 @@ pub fn decode(content_type: &str, bytes: &[u8]) -> Result<String, Problem> {
     };
     // GBK is a subset of GB18030.
     let Some(encoding) = encoding.map(|known| if known == GBK { GB18030 } else { known }) else {
-        let detail = "a file is encoded in UTF-8, or in GB18030 when the charset says so";
+        let detail = "the file must be in UTF-8, or in GB18030 with that charset declared";
         return Err(Problem::field(EdgeCode::UnsupportedMediaType, "content-type", detail));
     };
     let reject = |detail: &str| Err(Problem::field(EdgeCode::InvalidText, "body", detail.to_owned()));
     // A byte order mark is removed and overrides the charset.
     let (text, read_as, damaged) = encoding.decode(bytes);
     if damaged && read_as == UTF_8 && is_mostly_invalid(&text) && !GB18030.decode_without_bom_handling(bytes).1 {
-        return reject("the file is not UTF-8 but reads as GB18030: say so by `charset=gb18030`, or save it as UTF-8");
+        return reject("the file is not UTF-8 but reads as GB18030: declare `charset=gb18030`, or save it as UTF-8");
     }
     if label.is_none() && !bytes.starts_with("\u{feff}".as_bytes()) && is_likely_gb18030(&text, bytes) {
-        return reject("the file can be UTF-8 or GB18030: say which by `charset=utf-8` or `charset=gb18030`");
+        return reject("the file can be UTF-8 or GB18030: declare `charset=utf-8` or `charset=gb18030`");
     }
     Ok(text.into_owned())
 }
@@ -154,10 +154,10 @@ pub fn places_of<const COLUMNS: usize>(
     let mut indexes = [None; COLUMNS];
     for (index, name) in header.iter().enumerate() {
         let Some(column) = known.iter().position(|known| *known == name) else {
-            return reject(EdgeCode::UnknownField, name, format!("known here: {}", known.join(", ")));
+            return reject(EdgeCode::UnknownField, name, format!("expected one of: {}", known.join(", ")));
         };
         if indexes[column].replace(index).is_some() {
-            return reject(EdgeCode::DuplicateField, name, "this column is there twice".to_owned());
+            return reject(EdgeCode::DuplicateField, name, "this column occurs twice".to_owned());
         }
     }
     match (0..COLUMNS).find(|column| indexes[*column].is_none() && is_required(*column)) {

@@ -34,7 +34,7 @@ fn not_an_object(body: &[u8]) -> Problem {
 fn diagnose<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Problem {
     let mut deserializer = serde_json::Deserializer::from_slice(body);
     let Err(error) = serde_path_to_error::deserialize::<_, T>(&mut deserializer) else {
-        return Problem::detailed(EdgeCode::MalformedJson, "something follows the JSON object");
+        return Problem::detailed(EdgeCode::MalformedJson, "unexpected data after the JSON object");
     };
     to_problem(error.path().to_string(), &error.into_inner())
 }
@@ -66,12 +66,12 @@ fn to_problem(path: String, error: &serde_json::Error) -> Problem {
             None => (name.to_owned(), known.to_owned()),
         };
         let known = known.rsplit_once(" at line ").map_or(known.as_str(), |(known, _)| known);
-        return Problem::field(EdgeCode::UnknownField, within(&name), format!("known here: {known}"));
+        return Problem::field(EdgeCode::UnknownField, within(&name), format!("expected {known}"));
     }
     let expected = message
         .rsplit_once(", expected ")
         .map(|(_, expected)| expected.rsplit_once(" at line ").map_or(expected, |(expected, _)| expected));
-    let detail = expected.map_or_else(|| "not the value it should be".to_owned(), |what| format!("expected {what}"));
+    let detail = expected.map_or_else(|| "unexpected value".to_owned(), |what| format!("expected {what}"));
     if path == "." {
         Problem::detailed(EdgeCode::WrongType, detail)
     } else {

@@ -26,7 +26,7 @@ impl RequestKey {
     pub fn read(headers: &HeaderMap) -> Result<Self, Problem> {
         let mut given = headers.get_all(IDEMPOTENCY_KEY).iter();
         let Some(value) = given.next() else {
-            let detail = "every change carries the caller's request id in this header";
+            let detail = "every write needs a unique request id in this header";
             return Err(Problem::field(EdgeCode::MissingIdempotencyKey, HEADER_NAME, detail));
         };
         if given.next().is_some() {

@@ -22,11 +22,11 @@ pub fn text(field: &'static str, value: &str, chars_max: usize) -> Result<String
     let mut marks = 0;
     for char in value.chars() {
         if let Some(what) = forbidden_reason(char) {
-            return reject(format!("holds U+{:04X}, {what}", u32::from(char)));
+            return reject(format!("contains U+{:04X}, {what}", u32::from(char)));
         }
         marks = if is_combining(char) { marks + 1 } else { 0 };
         if marks > COMBINING_MARKS_MAX {
-            return reject(format!("holds more than {COMBINING_MARKS_MAX} combining marks in a row"));
+            return reject(format!("contains more than {COMBINING_MARKS_MAX} combining marks in a row"));
         }
     }
     if value.chars().next().is_some_and(is_combining) {
@@ -72,18 +72,18 @@ fn forbidden_reason(char: char) -> Option<&'static str> {
     Some(match char {
         _ if char.is_control() => "a control character",
         '\u{200E}' | '\u{200F}' | '\u{061C}' | '\u{202A}'..='\u{202E}' | '\u{2066}'..='\u{2069}' => {
-            "which changes the direction of writing"
+            "a bidirectional control character"
         }
         '\u{200B}' | '\u{2060}'..='\u{2065}' | '\u{206A}'..='\u{206F}' | '\u{FEFF}' | '\u{00AD}' | '\u{180E}' => {
-            "which cannot be seen"
+            "an invisible character"
         }
-        '\u{115F}' | '\u{1160}' | '\u{3164}' | '\u{FFA0}' => "which cannot be seen",
-        '\u{2028}' | '\u{2029}' => "which breaks the line",
-        '\u{FFF9}'..='\u{FFFD}' => "which stands for no character",
-        '\u{E000}'..='\u{F8FF}' | '\u{F0000}'..='\u{10FFFF}' => "which means something else to everyone",
-        '\u{E0000}'..='\u{E007F}' => "a tag",
-        '\u{FDD0}'..='\u{FDEF}' => "which is no character",
-        _ if u32::from(char) & 0xFFFE == 0xFFFE => "which is no character",
+        '\u{115F}' | '\u{1160}' | '\u{3164}' | '\u{FFA0}' => "an invisible character",
+        '\u{2028}' | '\u{2029}' => "a line separator",
+        '\u{FFF9}'..='\u{FFFD}' => "a replacement or annotation character",
+        '\u{E000}'..='\u{F8FF}' | '\u{F0000}'..='\u{10FFFF}' => "a private-use character",
+        '\u{E0000}'..='\u{E007F}' => "a tag character",
+        '\u{FDD0}'..='\u{FDEF}' => "a noncharacter",
+        _ if u32::from(char) & 0xFFFE == 0xFFFE => "a noncharacter",
         _ => return None,
     })
 }

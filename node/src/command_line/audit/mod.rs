@@ -33,7 +33,7 @@ pub(super) fn run(door: &DoorArguments, action: &AuditSubcommand, printer: &mut 
         AuditSubcommand::Verify { dir, witness } => {
             let key = |text: &String| {
                 VerifierKey::parse(text)
-                    .ok_or_else(|| Failure::usage(format!("--witness {text}: no key of `mpss audit key`")))
+                    .ok_or_else(|| Failure::usage(format!("--witness {text}: not a key printed by `mpss audit key`")))
             };
             verify::verify(dir, &witness.iter().map(key).collect::<Result<Vec<_>, _>>()?).map_err(Failure::check)?
         }
@@ -105,7 +105,7 @@ fn checkpoint(door: &OperatorDoor, to: Option<Timestamp>) -> Result<Checkpoint, 
         }
         if page.is_empty() {
             return last
-                .ok_or_else(|| Failure::check("there is no checkpoint yet; one is made every audit.checkpoint_ms"));
+                .ok_or_else(|| Failure::check("there is no checkpoint yet; one is created every audit.checkpoint_ms"));
         }
         last = page.pop();
     }
@@ -113,7 +113,7 @@ fn checkpoint(door: &OperatorDoor, to: Option<Timestamp>) -> Result<Checkpoint, 
 
 fn export(door: &OperatorDoor, dir: &Path, from: Timestamp, to: Option<Timestamp>) -> Result<(), Failure> {
     let Checkpoint { note, keys, .. } = checkpoint(door, to)?;
-    let (head, _) = Head::of_note(&note).ok_or_else(|| Failure::check("the node's checkpoint is no signed note"))?;
+    let (head, _) = Head::of_note(&note).ok_or_else(|| Failure::check("the node's checkpoint is not a signed note"))?;
     let failed = |error: std::io::Error| Failure::start(format!("{}: {error}", dir.display()));
     std::fs::create_dir_all(dir).map_err(failed)?;
     let create = |name| File::create_new(dir.join(name)).map(BufWriter::new).map_err(failed);
@@ -133,7 +133,7 @@ fn export(door: &OperatorDoor, dir: &Path, from: Timestamp, to: Option<Timestamp
         Ok(())
     })?;
     if before.is_some() {
-        return Err(Failure::check("no checkpoint covers a line of that time"));
+        return Err(Failure::check("no checkpoint covers a record from that time"));
     }
     let keys: String = keys.iter().filter_map(|key| Some(VerifierKey::parse(key)?.to_pem())).collect();
     let written = std::fs::write(dir.join("checkpoints"), note).and(std::fs::write(dir.join("keys.pem"), keys));

@@ -14,7 +14,7 @@ pub(super) fn verify(dir: &Path, trusted: &[VerifierKey]) -> Result<String, Stri
     let unreadable = |name: &str, error: std::io::Error| format!("{}: {error}", dir.join(name).display());
     let read = |name| std::fs::read_to_string(dir.join(name)).map_err(|error| unreadable(name, error));
     let note = read("checkpoints")?;
-    let (head, signatures) = Head::of_note(&note).ok_or("checkpoints: it is no signed note")?;
+    let (head, signatures) = Head::of_note(&note).ok_or("checkpoints: not a signed note")?;
     let has_signed = |key: &VerifierKey| signatures.iter().any(|line| key.has_signed(&head, line));
     if !read("keys.pem")?
         .lines()
@@ -27,11 +27,11 @@ pub(super) fn verify(dir: &Path, trusted: &[VerifierKey]) -> Result<String, Stri
         return Err(format!("checkpoints: not signed by {key}"));
     }
 
-    let (mut tree, leaves) = proof(&read("proof")?).ok_or("proof: it is damaged")?;
+    let (mut tree, leaves) = proof(&read("proof")?).ok_or("proof: the file is corrupt")?;
     let first = tree.size() + 1;
     leaves.iter().for_each(|leaf| tree.push(*leaf));
     if Head::of(head.province, &tree) != head {
-        return Err(format!("proof: its {} lines do not give the signed root of {} lines", tree.size(), head.size));
+        return Err(format!("proof: its {} hashes do not match the signed root of {} records", tree.size(), head.size));
     }
 
     let lines = File::open(dir.join("lines.jsonl")).map_err(|error| unreadable("lines.jsonl", error))?;
@@ -43,8 +43,8 @@ pub(super) fn verify(dir: &Path, trusted: &[VerifierKey]) -> Result<String, Stri
         let hash = leaf(&line);
         match leaves[count..].iter().position(|known| *known == hash) {
             Some(0) => {}
-            Some(_) => return fault(count, "is missing or out of place"),
-            None if count == leaves.len() => return fault(count, "is too many"),
+            Some(_) => return fault(count, "is missing or out of order"),
+            None if count == leaves.len() => return fault(count, "is not covered by the checkpoint"),
             None => return fault(count, "is not the one that was signed"),
         }
         if count == 0 {
@@ -60,11 +60,11 @@ pub(super) fn verify(dir: &Path, trusted: &[VerifierKey]) -> Result<String, Stri
     let witnesses: Vec<_> =
         trusted.iter().filter(|key| key.province != head.province).map(|key| key.province.to_string()).collect();
     let vouched = if witnesses.is_empty() {
-        "but without --witness nobody except the province itself vouches for it".to_owned()
+        "but signed only by the province itself; use --witness to require a cosignature".to_owned()
     } else {
         format!("cosigned by {}", witnesses.join(", "))
     };
-    Ok(format!("{count} lines of {} (n {first} to {}), {from} to {to}, whole, {vouched}", head.province, head.size))
+    Ok(format!("{count} lines of {} (n {first} to {}), {from} to {to}, complete, {vouched}", head.province, head.size))
 }
 
 fn proof(text: &str) -> Option<(Tree, Vec<Hash>)> {

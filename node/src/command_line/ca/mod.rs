@@ -59,7 +59,7 @@ fn of_node(url: Option<&str>, config: &Path) -> Result<Vec<Certificate>, Failure
 fn show(certificates: &[Certificate], self_renewing: usize, printer: &mut Printer) -> Result<(), Failure> {
     certificates.iter().for_each(|certificate| describe(certificate, printer));
     match certificates.iter().skip(self_renewing).find(|certificate| certificate.not_after < now() + SOON_DAYS * DAY) {
-        Some(ending) => Err(Failure::check(format!("{} is good only until {}", ending.subject, last_day(ending)))),
+        Some(ending) => Err(Failure::check(format!("{} is valid only until {}", ending.subject, last_day(ending)))),
         None => Ok(()),
     }
 }

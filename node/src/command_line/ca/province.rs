@@ -14,13 +14,13 @@ use crate::command_line::group::Group;
 use crate::command_line::staff::settings_of;
 use crate::command_line::{Failure, Printer};
 
-const TAKES_EFFECT: &str = "A running node takes it within a minute, or at SIGHUP.";
+const TAKES_EFFECT: &str = "A running node loads it within a minute, or on SIGHUP.";
 
 /// Writes the CA key and its signing request to `dir`.
 pub(crate) fn request(province: ProvinceId, dir: &Path, printer: &mut Printer) -> Result<(), Failure> {
     let folder = Folder::new(dir, province);
     let age = if folder.key.exists() {
-        "kept"
+        "existing"
     } else {
         write(&folder.key, &ProvinceKey::generate(province)?.to_pem())?;
         "new"
@@ -46,7 +46,7 @@ pub(crate) fn join(
     let (settings, folder) = folder_of(config)?;
     let signer = read(file, Certificate::all_in)?.pop().map(|last| last.fingerprint).unwrap_or_default();
     if !signer.starts_with(root.unwrap_or_default()) {
-        return Err(Failure::usage(format!("{}: its root is {signer}, not that of --root", file.display())));
+        return Err(Failure::usage(format!("{}: its root is {signer}, which does not match --root", file.display())));
     }
     let key = new_key
         .map(|path| read(path, |text| ProvinceKey::from_pem(settings.node.province_id(), text)))
@@ -59,7 +59,7 @@ pub(crate) fn join(
     match Group::of(&settings) {
         Ok(group) => install_everywhere(&group, &answer, key, printer)?,
         Err(why) => printer.line(format!(
-            "{} has the answer, but {why}: run this on each machine. {TAKES_EFFECT}",
+            "{} has the certificate chain, but {why}: run this on each machine. {TAKES_EFFECT}",
             folder.answer.display()
         )),
     }
@@ -82,7 +82,7 @@ pub(super) fn install_everywhere(
         }
     }
     let told = format!(
-        "{done} of {} nodes have CA {} and list {} in force",
+        "{done} of {} nodes have CA {} and revocation list {} active",
         group.nodes.len(),
         &answer.ca.fingerprint[..16],
         answer.revoked.number
@@ -101,7 +101,7 @@ pub(super) fn client(kind: ClientKind, ask: &ClientArguments, printer: &mut Prin
     let text = ask.request.as_ref().map_or_else(|| issue(None), |file| read(file, |request| issue(Some(request))))?;
     let path = PathBuf::from(format!("{}.pem", ask.name));
     if path.exists() {
-        return Err(Failure::usage(format!("{} is there already", path.display())));
+        return Err(Failure::usage(format!("{} already exists", path.display())));
     }
     write(&path, &text)?;
     describe(&Certificate::all_in(&text)?[0], printer);

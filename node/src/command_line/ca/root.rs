@@ -21,13 +21,13 @@ const ISSUED: &str = "issued.pem";
 
 pub(super) fn init(nation: &str, at: &RootArguments, printer: &mut Printer) -> Result<(), Failure> {
     if let Some(there) = [KEY, CERTIFICATE, LIST].map(|name| at.dir.join(name)).iter().find(|path| path.exists()) {
-        return Err(Failure::usage(format!("{} is there already; a root is never overwritten", there.display())));
+        return Err(Failure::usage(format!("{} already exists; a root is never overwritten", there.display())));
     }
     let first = passphrase(at, "Passphrase of the new root: ")?;
     if first.chars().count() < CHARS_MIN {
-        return Err(Failure::usage(format!("a passphrase has {CHARS_MIN} characters at least")));
+        return Err(Failure::usage(format!("the passphrase must have at least {CHARS_MIN} characters")));
     }
-    if at.passphrase_file.is_none() && first != passphrase(at, "Once more: ")? {
+    if at.passphrase_file.is_none() && first != passphrase(at, "Repeat it: ")? {
         return Err(Failure::usage("the two passphrases differ"));
     }
     let root = Root::generate(nation, now())?;
@@ -35,7 +35,7 @@ pub(super) fn init(nation: &str, at: &RootArguments, printer: &mut Printer) -> R
     write(&at.dir.join(CERTIFICATE), &root.certificate.to_pem())?;
     write(&at.dir.join(LIST), &root.revoked.to_pem())?;
     describe(&root.certificate, printer);
-    printer.line(format!("{} has the root; {KEY} is secret. Keep a copy of the folder, offline.", at.dir.display()));
+    printer.line(format!("{} has the root; {KEY} is secret. Keep an offline copy of the directory.", at.dir.display()));
     Ok(())
 }
 
@@ -50,7 +50,8 @@ pub(super) fn sign(
     let (root, mut issued) = unlock(at)?;
     for (file, request) in files.iter().zip(&requests) {
         if issued.iter().any(|ca| ca.fingerprint == request.fingerprint() && root.revoked.names(ca)) {
-            let what = "its key was revoked; the province makes a new one with mpss ca request, in an empty folder";
+            let what =
+                "its key was revoked; the province must create a new one with mpss ca request, in an empty directory";
             return Err(Failure::usage(format!("{}: {what}", file.display())));
         }
     }
@@ -78,7 +79,7 @@ pub(super) fn sign(
         return Err(Failure::check(format!("{signed} of {} signed", files.len())));
     }
     let root = &root.certificate.fingerprint[..32];
-    printer.line(format!("{signed} signed. In each province: mpss join nation ANSWER --root {root}"));
+    printer.line(format!("{signed} signed. In each province: mpss join nation CHAIN --root {root}"));
     Ok(())
 }
 
@@ -102,7 +103,7 @@ pub(super) fn revoke(
     let list = at.dir.join(LIST);
     if !cas.is_empty() {
         cas.iter().for_each(|ca| describe(ca, printer));
-        if !yes && !confirmed("Revoke for good? [y/N] ", printer) {
+        if !yes && !confirmed("Revoke permanently? [y/N] ", printer) {
             return Err(Failure::check("nothing was revoked"));
         }
         root.revoke(&cas, since.as_second(), now())?;

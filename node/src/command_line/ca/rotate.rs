@@ -18,14 +18,14 @@ pub(super) fn run(province: ProvinceId, config: &Path, printer: &mut Printer) ->
     let (settings, folder) = folder_of(config)?;
     if province != settings.node.province_id() {
         return Err(Failure::usage(format!(
-            "--province {province}: {} is of {}",
+            "--province {province}: {} belongs to province {}",
             config.display(),
             settings.node.province
         )));
     }
     if !folder.answer.exists() {
         return Err(Failure::usage(
-            "nodes with different CAs know each other by the root alone: first mpss join nation",
+            "nodes with different CAs need the root to trust each other: run mpss join nation first",
         ));
     }
     let dir = folder.key.with_file_name("next");
@@ -36,7 +36,7 @@ pub(super) fn run(province: ProvinceId, config: &Path, printer: &mut Printer) ->
     if !next.answer.exists() {
         request(province, &dir, printer)?;
         printer.line(format!(
-            "Step 1 of 3. At the root: mpss ca sign {province}.request. Put the answer at {}, and run this again.",
+            "Step 1 of 3. At the root: mpss ca sign {province}.request. Put the certificate chain at {}, and run this again.",
             next.answer.display()
         ));
         return Ok(());
@@ -52,7 +52,7 @@ pub(super) fn run(province: ProvinceId, config: &Path, printer: &mut Printer) ->
         show_to_provinces(&settings, &answer.revoked, "accept the new CA", printer)?;
         let since = jiff::Timestamp::from_second(now()).unwrap_or_default();
         printer.line(format!(
-            "Step 2 of 3: both CAs are good. Give people and channels their new certificates now, if they have any. Then at the root:\n  mpss ca revoke {province} --since {since} --only {}",
+            "Step 2 of 3: both CAs are valid. Now issue new client certificates to the staff users and channels that have one. Then at the root:\n  mpss ca revoke {province} --since {since} --only {}",
             old.fingerprint
         ));
         printer.line(format!("Put its list at {}, and run this again.", list.display()));

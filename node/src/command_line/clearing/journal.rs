@@ -64,7 +64,7 @@ impl Journal {
             } else if has_moved {
                 moved = Instant::now();
             } else if moved.elapsed() > STILL_MAX {
-                return Err(Failure::check(format!("its journal stays at log entry {reached} of {end}")));
+                return Err(Failure::check(format!("its journal is stuck at log entry {reached} of {end}")));
             } else {
                 tokio::time::sleep(PAUSE).await;
             }

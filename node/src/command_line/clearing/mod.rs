@@ -35,7 +35,7 @@ pub(super) fn run(arguments: &ClearingArguments, printer: &mut Printer) -> Resul
     progress.finish_and_clear();
     let (here, others) = compared?;
     if others.is_empty() {
-        printer.line(format!("province {here} is connected to no other"));
+        printer.line(format!("province {here} is not connected to any other province"));
     }
     let mut open = Vec::new();
     for (there, compared) in &others {

@@ -62,10 +62,10 @@ struct Position {
 impl ClosedDay {
     /// Parses a certificate and checks its signatures, signers and sums.
     pub(super) fn read(bytes: &[u8], trusted: &[PublicKey]) -> Result<Self, String> {
-        let jws: Certificate = serde_json::from_slice(bytes).map_err(|error| format!("it is no JWS: {error}"))?;
+        let jws: Certificate = serde_json::from_slice(bytes).map_err(|error| format!("it is not a JWS: {error}"))?;
         let signed = jws.verify().map_err(|fault| fault.to_string())?;
         let payload: Payload = serde_json::from_slice(&signed.payload)
-            .map_err(|error| format!("its payload is no certificate: {error}"))?;
+            .map_err(|error| format!("its payload is not a certificate: {error}"))?;
         let day = Self {
             province: payload.province.parse().map_err(|error| format!("its province: {error}"))?,
             day: payload.day.parse().map_err(|error| format!("its day: {error}"))?,

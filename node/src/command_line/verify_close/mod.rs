@@ -49,7 +49,7 @@ pub fn verify(files: &[Vec<u8>], trusted: &[PublicKey]) -> Vec<Result<String, St
         day.follows(&sound, sound.len() == days.len())?;
         day.agrees_with(&sound)?;
         let signer = |key: &PublicKey| {
-            format!("{}{}", key.province, if trusted.contains(key) { "" } else { " (by a key that it names itself)" })
+            format!("{}{}", key.province, if trusted.contains(key) { "" } else { " (with its own embedded key)" })
         };
         let signers = day.keys.iter().map(signer).collect::<Vec<_>>().join(" and ");
         Ok(format!("{} of province {}, net {}, signed by {signers}", day.day, day.province, yuan(day.net_fen())))
