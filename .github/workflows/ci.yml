@@ -10,7 +10,7 @@ on:
     inputs:
       tier:
         type: choice
-        options: [gate, full, release]
+        options: [ci, full, release]
 
 permissions:
   contents: read
@@ -32,7 +32,7 @@ jobs:
           tool: cargo-nextest,cargo-deny,cargo-llvm-cov
       - run: .ci/run "$TIER"
         env:
-          TIER: ${{ inputs.tier || (github.event_name == 'schedule' && 'full' || 'gate') }}
+          TIER: ${{ inputs.tier || (github.event_name == 'schedule' && 'full' || 'ci') }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

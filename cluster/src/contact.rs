@@ -127,7 +127,7 @@ impl StepAside {
             #[cfg(feature = "mutants")]
             let lacks_quorum = lacks_quorum && !crate::mutant::Mutant::DeafLeaderStays.is_planted();
             if is_leader(&self.status.borrow()) && lacks_quorum {
-                tracing::warn!("no quorum is heard; this leader makes way for another");
+                tracing::warn!("no majority responds; this leader steps down");
                 self.link.appends_paused.store(true, Ordering::Relaxed);
                 self.clock.sleep(period).await;
             }

@@ -94,7 +94,7 @@ impl DigestVote {
 
     /// Transfers leadership and stops this replica, which has diverged.
     pub(crate) async fn step_down_and_stop(&self, (index, ours): (u64, u128), (node, theirs): (u64, u128)) {
-        tracing::error!(index, node, "most of the group has computed something else; the lead is handed over");
+        tracing::error!(index, node, "this leader's state differs from the majority's; transferring leadership");
         let _ = self.raft.trigger().transfer_leader(node).await;
         let mut status = self.status.clone();
         tokio::select! {

@@ -8,7 +8,7 @@ use crate::member::Member;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ProposeError {
     /// The queue is full; the command was not applied.
-    #[error("too many commands are waiting; try again in {retry_after:?}")]
+    #[error("too many commands are queued; retry in {retry_after:?}")]
     Busy {
         /// Backoff before the next attempt.
         retry_after: Duration,
@@ -25,7 +25,7 @@ pub enum ProposeError {
         max: usize,
     },
     /// The proposal timed out and may have been applied. Retry with the same request id.
-    #[error("no answer in time; the outcome is unknown")]
+    #[error("timed out; the outcome is unknown")]
     Unknown,
     /// This replica has stopped permanently.
     #[error("this replica has stopped")]
@@ -63,7 +63,7 @@ pub enum MembershipError {
     #[error("{0}")]
     Refused(String),
     /// The change timed out and may have been applied.
-    #[error("no answer in time; look at the membership before trying again")]
+    #[error("timed out; check the membership before retrying")]
     Unknown,
 }
 

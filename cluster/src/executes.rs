@@ -26,11 +26,11 @@ impl SupportedVersions {
         let (here, supported) = (self.range, VersionRange::THIS_PROGRAM);
         if supported.contains(version) {
             return format!(
-                "this replica executes state versions {here}; {what}: raise its state_version_max, the program \
-                 executes {supported}"
+                "this replica supports state versions {here}; {what}: raise its state_version_max; the binary \
+                 supports {supported}"
             );
         }
         let which = if version > supported.newest { "the newer" } else { "an older" };
-        format!("this program executes state versions {here}; {what}: install {which} program")
+        format!("this binary supports state versions {here}; {what}: install {which} binary")
     }
 }

@@ -19,7 +19,7 @@ impl Fatal {
     /// Reports `reason`, unless an error has already been reported.
     pub(crate) fn report(&self, reason: String) {
         if !self.reported.send_replace(true) {
-            tracing::error!(%reason, "this replica must not go on");
+            tracing::error!(%reason, "this replica must stop");
             (self.callback)(reason);
         }
     }

@@ -249,11 +249,11 @@ fn wire_samples() -> Vec<(&'static str, Vec<u8>)> {
             body(&[Known, OutOfReach, Elsewhere, OtherCopy, Shorter { had: 300 }])
         }),
         ("start here answer", body(&StartHereAnswer { start: 9 })),
-        ("paper kinds", vec![Kind::PaperHold as u8, Kind::PaperPart as u8]),
-        ("paper hold", body(&HoldAsked { id: [7; 32] })),
-        ("paper hold answers", body(&[HoldAnswer::Held, HoldAnswer::DiskFull, HoldAnswer::Failed])),
-        ("paper part", body(&PartAsked { id: [7; 32], offset: 300 })),
-        ("paper part answers", body(&[PartAnswer::Part { paper_bytes: 9, bytes: vec![1, 255] }, PartAnswer::Missing])),
+        ("blob kinds", vec![Kind::PaperHold as u8, Kind::PaperPart as u8]),
+        ("blob hold", body(&HoldAsked { id: [7; 32] })),
+        ("blob hold answers", body(&[HoldAnswer::Held, HoldAnswer::DiskFull, HoldAnswer::Failed])),
+        ("blob part", body(&PartAsked { id: [7; 32], offset: 300 })),
+        ("blob part answers", body(&[PartAnswer::Part { paper_bytes: 9, bytes: vec![1, 255] }, PartAnswer::Missing])),
         ("answer", wire::encode_response(22, Ok(&LogEndAnswer { last: None })).to_vec()),
         ("refusal", wire::encode_response::<()>(22, Err(&WireRefusal::WrongTarget { node: 1, province: 44 })).to_vec()),
         (

@@ -22,11 +22,11 @@ pub(crate) async fn claim(
     random: &Arc<dyn Random>,
     options: &ReplicaOptions,
 ) -> Result<Identity, StartError> {
-    let io = |source| StartError::Io { what: "reading the identity of the folder".to_owned(), source };
+    let io = |source| StartError::Io { what: "reading the identity of the data directory".to_owned(), source };
     if let Some(found) = sealed_file::read::<Identity>(disk, FILE).await? {
         if (found.province, found.node) != (options.province, options.node) {
             return Err(StartError::Foreign(format!(
-                "the folder belongs to replica {} of province {}, not to replica {} of province {}",
+                "the data directory belongs to replica {} of province {}, not to replica {} of province {}",
                 found.node,
                 found.province.code(),
                 options.node,
@@ -37,7 +37,7 @@ pub(crate) async fn claim(
     }
     let log = disk.folder("log").await.map_err(io)?;
     if !log.list().await.map_err(io)?.is_empty() {
-        return Err(StartError::Foreign("the folder holds a log but no identity".to_owned()));
+        return Err(StartError::Foreign("the data directory has a log but no identity".to_owned()));
     }
     create(disk, random, options).await.map_err(io)
 }

@@ -106,7 +106,7 @@ impl Machine {
             && to > self.executes.range.newest
         {
             // Stop before applying any of the entry: the new version has different rules.
-            let what = self.executes.unsupported_message(&format!("the log asks for {to} at entry {index}"), to);
+            let what = self.executes.unsupported_message(&format!("the log requires {to} at entry {index}"), to);
             return Err(io::Error::other(self.refuse(what)));
         }
         let applied = std::panic::catch_unwind(AssertUnwindSafe(|| self.shared.state.write().apply(index, &batch)));
@@ -138,7 +138,7 @@ impl Machine {
         }
         if batch.raises_to().is_some() {
             let version = self.shared.state.read().version();
-            tracing::info!(entry = index, %version, "a state version is in force");
+            tracing::info!(entry = index, %version, "a state version is active");
         }
         Ok(applied)
     }

@@ -206,7 +206,7 @@ impl SnapshotScheduler {
         let last = self.snapshots.current().map_or(0, |snapshot| snapshot.head.content_bytes);
         match self.disk.free_bytes().await {
             Ok(free) if free.saturating_add(self.snapshots.spare_bytes()) < last * 2 + RESERVED_BYTES => {
-                tracing::warn!(free, "no snapshot is taken: there is too little room");
+                tracing::warn!(free, "skipping the snapshot: not enough free disk space");
                 false
             }
             Ok(_) | Err(_) => true,

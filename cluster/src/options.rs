@@ -58,7 +58,7 @@ impl ReplicaOptions {
         let executes = SupportedVersions::up_to(self.state_version_max);
         if executes.range.newest < executes.range.oldest {
             let supported = VersionRange::THIS_PROGRAM;
-            let what = format!("state_version_max is {}, and the program executes {supported}", self.state_version_max);
+            let what = format!("state_version_max is {}, and the binary supports {supported}", self.state_version_max);
             return Err(StartError::Foreign(what));
         }
         Ok(executes)

@@ -107,7 +107,7 @@ impl ReplicaTasks {
         let opened = scope
             .on_dedicated("replica open", Box::pin(async move { opening.open().await }))
             .await
-            .ok_or_else(|| StartError::Raft("the replica was ended while it started".to_owned()))??;
+            .ok_or_else(|| StartError::Raft("the replica was stopped during startup".to_owned()))??;
         let Opened { disk, disks, disk_changes, starts, log, log_disk, snapshots, state, history, blob_dir } = opened;
         let mut suspect_log = log.suspect_log.is_some();
         let log = log.start(&scope);
@@ -119,7 +119,7 @@ impl ReplicaTasks {
             tracing::warn!("the last batch of the log was bad and is lost; this replica is the only one");
             doubt_mark::clear(&log_disk)
                 .await
-                .map_err(|source| StartError::Io { what: "clearing the doubt of the log".to_owned(), source })?;
+                .map_err(|source| StartError::Io { what: "clearing the suspect mark of the log".to_owned(), source })?;
             suspect_log = false;
         }
         let gate = Gate::new(suspect_log);
@@ -205,7 +205,7 @@ impl ReplicaTasks {
             // Only the initial member with the lowest id initializes the group; two would create two logs.
             let founders = options.founders.clone();
             if let Err(error) = raft.initialize(founders).await {
-                tracing::warn!(%error, "the group was not founded here");
+                tracing::warn!(%error, "this replica did not initialize the group");
             }
         }
         let tasks = Arc::new(Self {
@@ -447,7 +447,7 @@ impl StorageOpener {
     async fn open(self) -> Result<Opened, StartError> {
         let Self { options, executes, seams, fatal } = self;
         let disk = &seams.disk;
-        let io = |source| StartError::Io { what: "opening the folders of the replica".to_owned(), source };
+        let io = |source| StartError::Io { what: "opening the directories of the replica".to_owned(), source };
         let identity = identity::claim(disk, &seams.random, &options).await?;
         let group_id = disks::derive_group_id(options.province, &options.founders);
         let (disks, disk_changes) = Disks::open(disk, group_id).await?;

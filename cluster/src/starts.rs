@@ -116,7 +116,7 @@ impl Incarnations {
         let now = self.clock.monotonic();
         match blocked_since {
             Some(since) if now.saturating_sub(since) >= CONFIRM_TIMEOUT => {
-                tracing::warn!(node, "this replica hears another that it does not reach: look at the network");
+                tracing::warn!(node, "a peer reaches this replica but is unreachable from it: check the network");
                 self.mark_confirmed(node);
                 return true;
             }
@@ -258,7 +258,9 @@ impl IncarnationAnnouncer {
             Ok(StartAnswer::OutOfReach) | Err(_) => return false,
             // The peer has been trusted in the meantime, so the entry that it knows of is newer than the announcement.
             Ok(StartAnswer::Shorter { .. }) if !self.link.starts.awaits_confirmation(node) => return false,
-            Ok(StartAnswer::OtherCopy) => format!("replica {node} knows a start of another copy of this folder"),
+            Ok(StartAnswer::OtherCopy) => {
+                format!("replica {node} knows an incarnation of another copy of this data directory")
+            }
             Ok(StartAnswer::Elsewhere) => format!("replica {node} finds another process at this replica's address"),
             Ok(StartAnswer::Shorter { had }) => format!(
                 "replica {node} knows that it had entry {had}, and its log ends at {}",
@@ -266,8 +268,8 @@ impl IncarnationAnnouncer {
             ),
         };
         self.link.fatal.report(format!(
-            "replica {} of province {} was started from a copy or has lost a part of its log: {why}; end the other copy, \
-             or join with an empty folder and a new number",
+            "replica {} of province {} was started from a copy or has lost a part of its log: {why}; stop the other copy, \
+             or join with an empty data directory and a new number",
             self.link.node,
             self.link.province.code()
         ));

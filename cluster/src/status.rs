@@ -72,7 +72,7 @@ pub(crate) fn follow(
                     // The core exited without reporting an error, so it panicked. A node that kept running would serve
                     // requests, and might consider itself the leader, without replicating anything.
                     if !closing.load(Ordering::Acquire) {
-                        fatal.report("replication ended without a word: openraft's core panicked".to_owned());
+                        fatal.report("replication stopped unexpectedly: openraft's core panicked".to_owned());
                     }
                     queue.close();
                     sender.send_modify(|status| {

@@ -227,7 +227,7 @@ impl Resolver {
     /// Clears the suspect state.
     async fn clear_suspect(&self, leader: u64) {
         if let Err(error) = doubt_mark::clear(&self.log_disk).await {
-            self.link.fatal.report(format!("clearing the doubt of the log failed: {error}"));
+            self.link.fatal.report(format!("clearing the suspect mark of the log failed: {error}"));
             return;
         }
         self.gate.suspect.store(false, Ordering::Release);

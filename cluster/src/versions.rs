@@ -147,7 +147,7 @@ impl VersionRaiser {
         let agreed = self.peer_versions.all().values().map(|range| range.newest).min();
         let in_force = self.shared.state.read().version();
         if let Some(to) = agreed.filter(|to| all_responded && *to > in_force) {
-            tracing::info!(%in_force, %to, "every replica executes a newer state version; it is raised");
+            tracing::info!(%in_force, %to, "all replicas support a newer state version; raising it");
             self.propose(to).await;
         }
     }
@@ -168,13 +168,13 @@ pub(crate) fn refusal_reason(node: u64, offered: Option<VersionRange>, in_force:
     match offered {
         Some(range) if range.contains(in_force) => None,
         Some(range) => Some(format!(
-            "replica {node} executes state versions {range} and the group is at {in_force}: install a program that \
-             executes it"
+            "replica {node} supports state versions {range} and the group is at {in_force}: install a binary that \
+             supports it"
         )),
         // No binary is too old for the first version, so an unreachable replica may be added.
         None if in_force == StateVersion::FIRST => None,
         None => Some(format!(
-            "replica {node} does not say which state versions it executes, and the group is at {in_force}: start it \
+            "replica {node} does not report which state versions it supports, and the group is at {in_force}: start it \
              before it is added"
         )),
     }

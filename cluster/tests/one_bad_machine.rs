@@ -78,7 +78,7 @@ async fn rolled_back_data_directory_is_rejected_without_leader() {
     group.start_node(back).await.expect("looks right by itself");
     group.start_node(lagging).await.expect("starts again");
     let reason = group.nodes[&back].reason().await;
-    assert!(reason.contains("knows a start of another copy of this folder"), "{reason}");
+    assert!(reason.contains("knows an incarnation of another copy of this data directory"), "{reason}");
 
     group.start_node(leader).await.expect("starts again");
     let next = group.leader_among(&[leader, lagging]).await;

@@ -234,7 +234,7 @@ async fn learner_with_old_binary_is_refused() {
     let refused = |node: u64, why: &str| Err(MembershipError::Refused(format!("replica {node} {why}")));
 
     let executes =
-        format!("executes state versions 1 to 1 and the group is at {NEWEST}: install a program that executes it");
+        format!("executes state versions 1 to 1 and the group is at {NEWEST}: install a program that supports it");
     group.start_node(2).await.expect("starts and waits");
     assert_eq!(group.replica(1).add_learner(2, member(&address(2))).await, refused(2, &executes));
     group.state_version_max.remove(&3);
@@ -276,7 +276,7 @@ async fn unreachable_learner_is_refused_above_first_version() {
     until_active(&group, &[1], NEWEST).await;
     let refused = group.replica(1).add_learner(2, member(&address(2))).await;
     let why = format!(
-        "replica 2 does not say which state versions it executes, and the group is at {NEWEST}: start it before it is \
+        "replica 2 does not report which state versions it supports, and the group is at {NEWEST}: start it before it is \
          added"
     );
     assert_eq!(refused, Err(MembershipError::Refused(why)));
@@ -294,7 +294,7 @@ async fn old_binary_stops_before_version_raise_entry() {
     assert_eq!(
         reason,
         format!(
-            "this replica executes state versions 1 to 1; the log asks for {NEWEST} at entry {index}: raise its \
+            "this replica supports state versions 1 to 1; the log requires {NEWEST} at entry {index}: raise its \
              state_version_max, the program executes 1 to {NEWEST}"
         )
     );
@@ -334,7 +334,7 @@ async fn unknown_version_in_log_stops_replica_with_upgrade_hint() {
     assert_eq!(
         reason,
         format!(
-            "this program executes state versions 1 to {NEWEST}; the log asks for {later} at entry {entry}: install \
+            "this binary supports state versions 1 to {NEWEST}; the log requires {later} at entry {entry}: install \
              the newer program"
         )
     );

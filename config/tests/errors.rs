@@ -1,5 +1,5 @@
-//! One case for each thing that can be wrong with settings, with the exact words an operator reads. What concerns systems
-//! outside is in `outside_errors.rs`.
+//! One case per configuration error, with the exact message. `outside_errors.rs` covers the settings of external
+//! systems.
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 
 use mpss_config::Settings;
@@ -10,7 +10,7 @@ const PEPPER: &str = "00112233445566778899aabbccddeeff00112233445566778899aabbcc
 
 const SEAL_KEY: (&str, &str) = ("MPSS__SEAL__KEYS__1", PEPPER);
 
-/// What is told about one value, given once in the file and once in the environment.
+/// Checks the error for one invalid value, in the file and in the environment.
 #[track_caller]
 fn wrong(section: &str, key: &str, value: &str, expected: &str) {
     let from_file = told(&format!("[{section}]\n{key} = {value}\n"), &[]);
@@ -24,12 +24,12 @@ fn wrong_variable(name: &str, value: &str, expected: &str) {
 }
 
 #[test]
-fn the_file_used_here_is_good() {
+fn base_file_is_valid() {
     assert!(Settings::parse(GOOD, "file x.toml", []).is_ok());
 }
 
 #[test]
-fn what_is_required_is_asked_for() {
+fn missing_required_settings_are_reported() {
     let error = Settings::load(None, []).unwrap_err();
     assert_eq!(
         error.to_string(),
@@ -44,7 +44,7 @@ fn what_is_required_is_asked_for() {
 }
 
 #[test]
-fn numbers_have_bounds_and_units() {
+fn number_out_of_range_reports_range_and_unit() {
     for (section, key, value, expected) in [
         ("replication", "heartbeat_ms", "4", "must be a whole number from 5 to 10000 ms"),
         ("replication", "heartbeat_ms", "10001", "must be a whole number from 5 to 10000 ms"),
@@ -87,7 +87,7 @@ fn numbers_have_bounds_and_units() {
 }
 
 #[test]
-fn a_state_version_is_one_that_the_program_knows() {
+fn unsupported_state_version_is_rejected() {
     let newest = mpss_domain::StateVersion::NEWEST.0;
     let expected = format!("must be a whole number from 1 to {newest}");
     for value in ["0".to_owned(), (newest + 1).to_string()] {
@@ -96,7 +96,7 @@ fn a_state_version_is_one_that_the_program_knows() {
 }
 
 #[test]
-fn values_of_another_kind_are_told_by_their_key() {
+fn wrong_type_is_reported_by_key() {
     for value in ["\"100\"", "true", "[1]", "\"\""] {
         wrong("replication", "heartbeat_ms", value, "must be a whole number from 5 to 10000 ms");
     }
@@ -121,7 +121,7 @@ fn values_of_another_kind_are_told_by_their_key() {
 }
 
 #[test]
-fn who_the_node_is() {
+fn invalid_node_identity_is_rejected() {
     let province = "must be a two-digit GB/T 2260 province code in quotes such as \"44\", or \"00\" for the national \
                     platform";
     for value in ["4", "444", "99", "Guangdong", ""] {
@@ -152,7 +152,7 @@ fn who_the_node_is() {
 }
 
 #[test]
-fn where_the_node_listens() {
+fn invalid_listen_address_is_rejected() {
     let expected = "must be an IP address and a port such as \"127.0.0.1:8080\"";
     for value in ["\"localhost:8080\"", "\"8080\"", "8080", "\"127.0.0.1\"", "\"127.0.0.1:65536\""] {
         wrong("listen", "public", value, expected);
@@ -183,7 +183,7 @@ public_url = \"http://10.44.0.2:8080\"
 ";
 
 #[test]
-fn who_founds_the_group() {
+fn invalid_initial_members_are_rejected() {
     assert_eq!(
         told(FOUNDERS, &[("MPSS__NODE__NUMBER", "3")]),
         [
@@ -234,7 +234,7 @@ fn who_founds_the_group() {
 }
 
 #[test]
-fn where_other_provinces_are() {
+fn invalid_peer_urls_are_rejected() {
     let urls = "must be a list of 1 to 16 URLs of the form \"http://host:port\" or \"https://host:port\"";
     let with = |urls: &str| format!("[provinces.51]\npeer_urls = {urls}\n");
     for value in ["[]", "[\"http://h\"]", "[\"http://h:1\", \"h:2\"]", "\"http://h:1\"", "[1]"] {
@@ -315,7 +315,7 @@ fn keys_are_refused_without_being_shown() {
 }
 
 #[test]
-fn the_rest_of_the_texts() {
+fn invalid_strings_are_rejected() {
     wrong("outbox", "sms_url", "\"h:9000\"", "must be a URL of the form \"http://host:port/path\", or empty");
     wrong("telemetry", "log", "\"\"", "must be a non-empty string");
     wrong("telemetry", "format", "\"xml\"", "must be \"text\" or \"json\"");
@@ -327,7 +327,7 @@ fn the_rest_of_the_texts() {
 }
 
 #[test]
-fn values_that_contradict_each_other() {
+fn conflicting_values_are_rejected() {
     for (text, expected) in [
         (
             "[replication]\nheartbeat_ms = 200\n",
@@ -388,7 +388,7 @@ fn values_that_contradict_each_other() {
 }
 
 #[test]
-fn settings_that_do_not_exist() {
+fn unknown_settings_are_rejected() {
     for (text, expected) in [
         (
             "[replication]\nhartbeat_ms = 1\n",
@@ -425,7 +425,7 @@ fn settings_that_do_not_exist() {
 }
 
 #[test]
-fn everything_is_told_at_once() {
+fn all_errors_are_reported_at_once() {
     let text =
         "[replication]\nheartbeat_ms = 0\nelection_min_ms = 900\n[door]\nbodies = 1\n[telemetry]\nformat = \"x\"\n";
     assert_eq!(
@@ -444,7 +444,7 @@ fn everything_is_told_at_once() {
 }
 
 #[test]
-fn provinces_are_called_as_the_tls_settings_allow() {
+fn peer_url_scheme_must_match_tls() {
     let mixed = "[provinces.51]\npeer_urls = [\"http://h:1\", \"https://h:2\"]\n";
     for (environment, why) in [
         (&[SEAL_KEY][..], "can have no https with tls.dir = \"\" (default)"),
@@ -459,7 +459,7 @@ fn provinces_are_called_as_the_tls_settings_allow() {
 }
 
 #[test]
-fn node_with_other_provinces_requires_a_seal_key() {
+fn node_with_other_provinces_requires_an_encryption_key() {
     assert_eq!(
         told("[provinces.51]\npeer_urls = [\"http://h:1\"]\n", &[]),
         [

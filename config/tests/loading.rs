@@ -1,4 +1,4 @@
-//! Settings that are right: the example, the defaults, the layers.
+//! Valid configurations: the example, the defaults and the layers.
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 
 use std::path::{Path, PathBuf};
@@ -37,7 +37,7 @@ fn the_example_loads() {
 }
 
 #[test]
-fn the_defaults_are_the_figures_they_were_decided_to_be() {
+fn defaults_have_the_documented_values() {
     let settings = Settings::parse(SMALLEST, "test", environment(&[PEPPER])).unwrap();
     let replication = &settings.replication;
     assert_eq!((replication.heartbeat_ms, replication.election_min_ms, replication.election_max_ms), (80, 200, 400));
@@ -66,7 +66,7 @@ fn the_defaults_are_the_figures_they_were_decided_to_be() {
 }
 
 #[test]
-fn the_printed_defaults_are_a_settings_file_that_changes_nothing() {
+fn printed_defaults_load_unchanged() {
     // What is required is there as a comment; taking the comment marks away makes it complete.
     let completed: String = Settings::default_toml()
         .lines()
@@ -99,7 +99,7 @@ fn every_setting_is_documented_where_it_has_its_default() {
 }
 
 #[test]
-fn the_environment_comes_last_and_says_numbers_lists_and_names() {
+fn environment_overrides_numbers_lists_and_sections() {
     let settings = Settings::load(
         Some(&example()),
         environment(&[
@@ -127,7 +127,7 @@ fn the_environment_comes_last_and_says_numbers_lists_and_names() {
 }
 
 #[test]
-fn the_nodes_of_the_national_platform_and_a_later_replica_need_no_founders() {
+fn initial_members_are_optional() {
     for (province, number) in [("00", "1"), ("11", "7")] {
         let set = [("MPSS__NODE__PROVINCE", province), ("MPSS__NODE__NUMBER", number)];
         let settings = Settings::parse(SMALLEST, "test", environment(&[PEPPER, set[0], set[1]])).unwrap();
@@ -144,7 +144,7 @@ fn secrets_are_never_printed() {
 
 #[cfg(unix)]
 #[test]
-fn a_file_with_a_pepper_is_for_its_owner_alone() {
+fn file_with_secret_must_be_private() {
     use std::os::unix::fs::PermissionsExt;
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("secret.toml");
@@ -167,14 +167,14 @@ fn a_file_with_a_pepper_is_for_its_owner_alone() {
         std::fs::set_permissions(&path, std::fs::Permissions::from_mode(mode)).unwrap();
         assert_eq!(Settings::load(Some(&path), []).unwrap().password.pepper_keys().len(), 1);
     }
-    // Without a pepper anybody may read it.
+    // A file without secrets may be world-readable.
     std::fs::write(&path, SMALLEST).unwrap();
     std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o644)).unwrap();
     assert!(Settings::load(Some(&path), environment(&[PEPPER])).is_ok());
 }
 
 #[test]
-fn a_file_that_is_not_there_or_no_toml_is_named() {
+fn missing_or_malformed_file_is_named() {
     let error = Settings::load(Some(Path::new("/nowhere/mpss.toml")), []).unwrap_err();
     assert!(matches!(&error, SettingsError::Unreadable { source, .. }
         if source.kind() == std::io::ErrorKind::NotFound));
@@ -192,7 +192,7 @@ fn a_file_that_is_not_there_or_no_toml_is_named() {
 }
 
 #[test]
-fn a_file_that_is_too_large_or_no_text_is_refused() {
+fn oversized_or_binary_file_is_rejected() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("large.toml");
     std::fs::write(&path, "#".repeat(1_048_577)).unwrap();

@@ -1,5 +1,4 @@
-//! Settings files and environments that were mangled in thousands of ways: refused or taken, never a
-//! panic, and never a pepper in what is told.
+//! Randomly mutated files and environments never cause a panic, and no error message reveals a pepper.
 
 use mpss_config::Settings;
 
@@ -56,18 +55,18 @@ const PIECES: [&str; 24] = [
 ];
 
 #[test]
-fn mangled_files_are_refused_or_taken() {
+fn mutated_files_never_panic() {
     mangle_files(400);
 }
 
 #[test]
-fn mangled_environments_are_refused_or_taken() {
+fn mutated_environments_never_panic() {
     mangle_environments(200);
 }
 
 #[test]
 #[ignore = "full tier: ten times as many cases"]
-fn thousands_of_mangled_settings_are_refused_or_taken() {
+fn many_mutated_settings_never_panic() {
     mangle_files(4_000);
     mangle_environments(2_000);
 }
@@ -97,7 +96,7 @@ fn mangle_files(cases: u64) {
         match Settings::parse(&lines.join("\n"), "file x.toml", []) {
             Ok(settings) => {
                 taken += 1;
-                // What was taken can be used.
+                // Accepted settings must be usable.
                 let _ = (settings.node.province_id(), settings.other_provinces(), settings.founders_by_number());
                 assert!(!settings.password.pepper_keys().is_empty());
             }

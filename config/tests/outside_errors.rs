@@ -32,7 +32,7 @@ fn bank_with_example_identity_is_rejected() {
 }
 
 #[test]
-fn a_key_that_is_only_shown_needs_one_that_signs() {
+fn published_key_requires_a_signing_key() {
     let variable = |name: &str, byte: &str| (format!("MPSS__SP__{name}"), byte.repeat(32));
     let alone = Settings::parse(GOOD, "file x.toml", [variable("PUBLISHED_KEY", "5a")]).unwrap_err().to_string();
     assert!(alone.contains("sp.published_key needs sp.notice_key"), "{alone}");
@@ -49,7 +49,7 @@ fn a_key_that_is_only_shown_needs_one_that_signs() {
 }
 
 #[test]
-fn what_the_upp_is_told_needs_a_key() {
+fn upp_webhook_requires_a_key() {
     let url = "[upp]\nnotice_url = \"http://10.0.0.50:7005/upp/v1/notices\"\n";
     assert_eq!(
         told(url, &[]),
@@ -68,7 +68,7 @@ fn what_the_upp_is_told_needs_a_key() {
 }
 
 #[test]
-fn accounts_at_the_upp_need_to_be_reached_and_signed_for() {
+fn upp_accounts_require_url_and_key() {
     let section = |text: &str| format!("[upp]\n{text}\n");
     let unreachable = told(&section("virtual_accounts = \"upp\""), &[]);
     assert_eq!(unreachable, ["upp.virtual_accounts = \"upp\" (file x.toml, line 9): needs upp.account_url"]);
@@ -112,7 +112,7 @@ fn sps_at_the_isag_are_named_by_their_number() {
 }
 
 #[test]
-fn a_centre_is_known_by_a_name_and_texts_go_one_way() {
+fn smpp_requires_system_id_and_excludes_other_transports() {
     let section = |text: &str| format!("[smpp]\n{text}\n");
     let nameless = told(&section("address = \"10.0.0.60:2775\""), &[]);
     assert_eq!(nameless, ["smpp.system_id = \"\" (default): needed with smpp.address"]);
@@ -133,7 +133,7 @@ fn a_centre_is_known_by_a_name_and_texts_go_one_way() {
 }
 
 #[test]
-fn texts_by_way_of_the_isag_need_all_that_it_takes_and_go_one_way() {
+fn isag_sms_requires_credentials_and_excludes_other_transports() {
     let section = |text: &str| format!("[isag_texts]\n{text}\n");
     let url = "url = \"http://10.0.0.70:8310/SendSmsService/services/SendSms\"";
     let bare = told(&section(url), &[]);
@@ -159,7 +159,7 @@ fn texts_by_way_of_the_isag_need_all_that_it_takes_and_go_one_way() {
 }
 
 #[test]
-fn the_key_of_the_sms_door_is_never_printed() {
+fn sms_inbound_key_is_never_printed() {
     let key = ("MPSS__OUTBOX__SMS_DOOR_KEY".to_owned(), "5b".repeat(32));
     let settings = Settings::parse(GOOD, "file x.toml", [key]).unwrap();
     assert_eq!(settings.outbox.sms_door_key_bytes().as_deref().map(Vec::as_slice), Some([0x5b; 32].as_slice()));
@@ -168,7 +168,7 @@ fn the_key_of_the_sms_door_is_never_printed() {
 }
 
 #[test]
-fn gateways_of_voice_menus_have_keys_of_their_own_which_are_never_printed() {
+fn ivr_gateway_keys_are_distinct_and_never_printed() {
     let gateway = |name: &str, byte: &str| format!("[ivr_gateways.{name}]\nkey = \"{}\"\n", byte.repeat(32));
     let state = format!("[ivr]\nstate_key = \"{}\"\n", "6e".repeat(32));
     let both = format!("{GOOD}{state}{}{}", gateway("gz_1", "7c"), gateway("gz_2", "7d"));

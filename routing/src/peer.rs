@@ -60,7 +60,7 @@ pub enum PeerError {
     #[error("province {0} cannot be reached")]
     Unreachable(ProvinceId),
     /// No usable response arrived in time; the call may have taken effect.
-    #[error("no answer from province {0}: the call may have been carried out")]
+    #[error("no response from province {0}: the call may have been carried out")]
     Unknown(ProvinceId),
     /// The province is overloaded or has no leader; the call had no effect.
     #[error("province {0} cannot do it now; nothing was carried out")]
@@ -74,7 +74,7 @@ pub enum PeerError {
         status: u16,
     },
     /// The request was already forwarded once and is not forwarded again.
-    #[error("the request was passed on once already and is not passed on to province {0}")]
+    #[error("the request was already forwarded once and is not forwarded to province {0}")]
     ForwardedBefore(ProvinceId),
 }
 

@@ -289,7 +289,7 @@ fn home_province(line: Line<'_>, text: &str) -> Result<ProvinceId, PlanFileError
     let province: ProvinceId =
         text.parse().map_err(|reason| line.error("province", format!("{}: {reason}", quoted(text))))?;
     if province.is_national() {
-        return Err(line.error("province", "00 is the national platform, which is nobody's home".into()));
+        return Err(line.error("province", "00 is the national platform, which is not a home province".into()));
     }
     Ok(province)
 }
@@ -353,7 +353,7 @@ mod tests {
             ),
             (
                 "1330000,1330009,00,china-telecom\n",
-                "number plan, line 2, province: 00 is the national platform, which is nobody's home",
+                "number plan, line 2, province: 00 is the national platform, which is not a home province",
             ),
             (
                 "1330000,1330009,4,china-telecom\n",

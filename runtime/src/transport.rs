@@ -14,7 +14,7 @@ pub enum CallError {
     #[error("peer {0} cannot be reached")]
     Unreachable(String),
     /// The call timed out or the connection broke; the peer may have executed it.
-    #[error("no answer from peer {0}: the call may have been carried out")]
+    #[error("no response from peer {0}: the call may have been carried out")]
     Unknown(String),
 }
 

@@ -5,7 +5,7 @@
 //!  snapshot-INDEX-TERM-NODE   state after that entry, in the replica's snapshot format
 //!  log-INDEX                  entries from that index on, as checksummed log records
 //!  history-AFTER-UPTO         journal of the entries in (AFTER, UPTO], in checksummed parts
-//!  papers/SHA-256             blobs, in the replica's layout
+//!  blobs/SHA-256              blobs, in the replica's layout
 //! ```
 
 use std::io;

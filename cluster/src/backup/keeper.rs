@@ -60,10 +60,10 @@ impl BackupWriter {
             if let Err(error) = &result {
                 open = None;
                 if !is_behind {
-                    tracing::error!(%error, "the backup is not kept; it is tried again every 10 s");
+                    tracing::error!(%error, "the backup failed; retrying every 10 s");
                 }
             } else if is_behind {
-                tracing::info!("the backup is kept again");
+                tracing::info!("the backup has resumed");
             }
             is_behind = result.is_err();
             self.clock.sleep(if is_behind { BACKOFF } else { INTERVAL }).await;
@@ -105,7 +105,7 @@ impl BackupWriter {
         match sealed_file::read::<Identity>(disk, files::IDENTITY).await.map_err(io::Error::other)? {
             Some(found) if found != self.identity => {
                 return Err(io::Error::other(format!(
-                    "the folder has the backup of replica {} of province {}, or of one before it with that number",
+                    "the directory has the backup of replica {} of province {}, or of an earlier replica with that number",
                     found.node,
                     found.province.code()
                 )));

@@ -69,7 +69,7 @@ pub enum BackupError {
         what: String,
     },
     /// The target directory of a restore is not empty.
-    #[error("the folder of the new replica is not empty")]
+    #[error("the data directory of the new replica is not empty")]
     NotEmpty,
     /// The source is unsuitable for the request; the message gives the reason.
     #[error("{0}")]

@@ -34,7 +34,7 @@ pub(crate) async fn keep(papers: Papers, to: Arc<dyn Disk>, clock: Arc<dyn Clock
             }
             Err(error) => {
                 if !std::mem::replace(&mut is_behind, true) {
-                    tracing::error!(?error, "papers are missing in the backup; it is tried again every 10 s");
+                    tracing::error!(?error, "blobs are missing from the backup; retrying every 10 s");
                 }
                 clock.sleep(BACKOFF).await;
             }

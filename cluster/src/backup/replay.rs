@@ -43,13 +43,13 @@ pub(super) async fn replay(
             }
             if let Some(version) = batch.raises_to().filter(|version| *version > StateVersion::NEWEST) {
                 let what = SupportedVersions::everything()
-                    .unsupported_message(&format!("the log asks for {version}"), version);
+                    .unsupported_message(&format!("the log requires {version}"), version);
                 return Err(BackupError::Unfit(what));
             }
             let applied = std::panic::catch_unwind(AssertUnwindSafe(|| state.apply(index, &batch)));
             let applied = applied.map_err(|_| corrupt_state(format!("entry {index} breaks an invariant")))?;
             if applied.diverged.is_some() {
-                return Err(corrupt_state(format!("the state is another one than its group had at entry {index}")));
+                return Err(corrupt_state(format!("the state differs from the group's at entry {index}")));
             }
             journal = applied.journal;
         }
@@ -87,9 +87,9 @@ async fn load_base(source: &Source, to: Point) -> Result<ReplayResult, BackupErr
             state: State::new(source.identity.province),
             last: LogIdRow { term: 0, node: 0, index: 0 },
         }),
-        Ok(None) => Err(BackupError::Unfit("there is nothing in the folder yet".to_owned())),
+        Ok(None) => Err(BackupError::Unfit("the directory is empty".to_owned())),
         Err(_) => {
-            Err(BackupError::Unfit("the folder does not reach back that far: its oldest snapshot is newer".to_owned()))
+            Err(BackupError::Unfit("the backup does not reach back that far: its oldest snapshot is newer".to_owned()))
         }
     }
 }

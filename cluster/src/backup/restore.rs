@@ -34,15 +34,16 @@ pub(super) async fn restore(
     seams: &Seams,
     on_progress: &mut (dyn FnMut(Reached) + Send),
 ) -> Result<Reached, BackupError> {
-    let io = || BackupError::io("writing the new folder");
-    let start = |error: crate::StartError| BackupError::io("writing the new folder")(std::io::Error::other(error));
+    let io = || BackupError::io("writing the new data directory");
+    let start =
+        |error: crate::StartError| BackupError::io("writing the new data directory")(std::io::Error::other(error));
     let source = Source::open(from).await?;
     if source.identity.province != options.province {
         let what = format!("it is of province {}", source.identity.province.code());
         return Err(BackupError::Unfit(what));
     }
     if !options.founders.contains_key(&options.node) {
-        return Err(BackupError::Unfit(format!("replica {} is none of the founders", options.node)));
+        return Err(BackupError::Unfit(format!("replica {} is not one of the initial members", options.node)));
     }
     let snapshots = seams.disk.folder("snapshots").await.map_err(io())?;
     let log = seams.disk.folder("log").await.map_err(io())?;

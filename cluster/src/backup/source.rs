@@ -41,7 +41,7 @@ impl Source {
             (Some(backup), _) => (backup, true),
             (None, Some(replica)) => (replica, false),
             (None, None) => {
-                return Err(BackupError::Unfit("the folder is neither a backup nor that of a replica".to_owned()));
+                return Err(BackupError::Unfit("the directory is neither a backup nor a data directory".to_owned()));
             }
         };
         let snapshots_disk = if is_backup { disk.clone() } else { disk.folder("snapshots").await.map_err(io())? };
@@ -115,7 +115,7 @@ impl Source {
         let holes = needed_from.map(|first| files::holes(ranges, first.saturating_sub(1), upto)).unwrap_or_default();
         holes.first().map_or(Ok(()), |(after, upto)| {
             Err(BackupError::Unfit(format!(
-                "it lacks the journal of entries {} to {upto}: orders that left memory there could not be read or refunded. \
+                "it lacks the journal of entries {} to {upto}: orders evicted in that range could not be read or refunded. \
                  A replica copies it with the first snapshot after its mpss_history_missing_entries is 0",
                 after + 1
             )))

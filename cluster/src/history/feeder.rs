@@ -132,7 +132,7 @@ impl Feeder {
                     let _ = self.history.damaged().wait_for(|damaged| !damaged).await;
                 }
                 Err(error) => {
-                    fatal.report(format!("the history cannot be written: {}", chain(&error)));
+                    fatal.report(format!("the journal cannot be written: {}", chain(&error)));
                     return;
                 }
             }

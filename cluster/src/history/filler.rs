@@ -74,7 +74,7 @@ impl Filler {
             let store = async move { history.fill(response.after, response.upto, rows) };
             match self.scope.on_dedicated("history fill", store).await {
                 Some(Ok(())) => return true,
-                Some(Err(error)) => tracing::warn!(%error, node, "a part of the history could not be stored"),
+                Some(Err(error)) => tracing::warn!(%error, node, "a part of the journal could not be stored"),
                 None => return false,
             }
         }

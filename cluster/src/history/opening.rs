@@ -18,7 +18,7 @@ const DIR: &str = "history";
 /// is returned as an error instead: otherwise every start would move an intact store aside and leak its space.
 pub(crate) async fn open(seams: &Seams) -> Result<History, StartError> {
     let failed = |error: HistoryError| StartError::Io {
-        what: "opening the history".to_owned(),
+        what: "opening the journal".to_owned(),
         source: std::io::Error::other(error),
     };
     let Some(root) = seams.disk.path() else {
@@ -30,7 +30,7 @@ pub(crate) async fn open(seams: &Seams) -> Result<History, StartError> {
         Err(error) => {
             move_aside(seams, &error)
                 .await
-                .map_err(|source| StartError::Io { what: "putting the history aside".to_owned(), source })?;
+                .map_err(|source| StartError::Io { what: "moving the journal aside".to_owned(), source })?;
             async { History::open(sled(&root, seams).await?) }.await.map_err(failed)
         }
     }
@@ -50,7 +50,7 @@ pub(crate) async fn heal(history: History, seams: Seams, fatal: Fatal) {
             history.reset(store).map_err(|error| error.to_string())
         };
         if let Err(error) = replacement.await {
-            fatal.report(format!("the history is damaged and cannot be begun again: {error}"));
+            fatal.report(format!("the journal is damaged and cannot be recreated: {error}"));
             return;
         }
     }
@@ -64,6 +64,6 @@ async fn move_aside(seams: &Seams, error: &HistoryError) -> std::io::Result<()> 
     let mut bytes = [0; 8];
     seams.random.fill(&mut bytes);
     let aside = format!("{DIR}.damaged-{:016x}", u64::from_le_bytes(bytes));
-    tracing::warn!(%error, aside, "the history is damaged and is begun again");
+    tracing::warn!(%error, aside, "the journal is damaged; recreating it");
     seams.disk.rename(DIR, &aside).await
 }

@@ -40,13 +40,13 @@ pub(crate) enum StoreError {
     #[error("a file of rows could not be archived")]
     Archive(#[source] std::io::Error),
     /// The store is locked by another handle or process.
-    #[error("the store is open already and stays so")]
+    #[error("the store is locked by another process")]
     Held,
     /// A row cannot be decoded.
     #[error("a row cannot be read")]
     Row(#[from] CodecError),
     /// The store panicked.
-    #[error("the store ended while it was read or written")]
+    #[error("the store panicked during a read or write")]
     Panicked,
     /// Corruption was detected while the store was in use.
     #[error("rows cannot be read or written")]

@@ -248,7 +248,7 @@ impl Replay {
 /// Decodes the payload of a membership entry.
 pub(crate) fn membership(payload: &[u8]) -> Result<Membership<u64, crate::Member>, String> {
     let row: MembershipRow = codec::decode(payload).map_err(|error| error.to_string())?;
-    row.to_raft().ok_or_else(|| "a voter is no member".to_owned())
+    row.to_raft().ok_or_else(|| "a voter is not a member".to_owned())
 }
 
 /// Decodes `bytes` as a segment of `epoch` and returns the number of valid records. For fuzzing: no input may cause a

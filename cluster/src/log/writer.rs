@@ -208,7 +208,7 @@ impl Writer {
             && result.is_ok()
             && let Err(error) = self.recycle_segments().await
         {
-            self.fail("letting go of log segments", error);
+            self.fail("recycling log segments", error);
         }
     }
 

@@ -82,7 +82,7 @@ impl Client {
         let deadline = if rpc.entries.is_empty() { option.soft_ttl() } else { self.append_deadline };
         if self.link.appends_paused.load(Ordering::Relaxed) {
             let error =
-                self.error(LinkError::Unreachable("no quorum is heard".into()), RPCTypes::AppendEntries, deadline);
+                self.error(LinkError::Unreachable("no majority responds".into()), RPCTypes::AppendEntries, deadline);
             return Box::pin(std::future::ready(Err(error)));
         }
         let request = wire::encode_append(
@@ -118,7 +118,7 @@ impl Client {
         };
         let deadline = option.soft_ttl();
         if !self.link.starts.wait_confirmed_by(self.target, deadline).await {
-            let error = LinkError::Unreachable("it has not heard of this start yet".into());
+            let error = LinkError::Unreachable("it has not confirmed this incarnation yet".into());
             return Err(self.error(error, RPCTypes::Vote, deadline));
         }
         let response: VoteAnswer = self
@@ -236,7 +236,7 @@ impl RaftNetworkV2<Types> for Client {
                     return Ok(SnapshotResponse::new(vote));
                 }
             }
-            let error = AnyError::error("the other replica keeps asking for the snapshot from its start");
+            let error = AnyError::error("the other replica keeps restarting the snapshot transfer");
             Err(StreamingError::Unreachable(Unreachable::new(&error)))
         };
         tokio::select! {

@@ -116,7 +116,7 @@ impl Disks {
             let known = KnownDisks { group: self.group(), disks: self.known.read().clone() };
             if let Err(error) = sealed_file::write(&disk, FILE, &known).await {
                 // The id is learned again on the next contact; until then only a wiped replica could go undetected.
-                tracing::warn!(%error, "the disks of other replicas could not be noted");
+                tracing::warn!(%error, "the disk ids of other replicas could not be saved");
             }
         }
     }

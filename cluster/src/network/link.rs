@@ -96,7 +96,7 @@ impl Link {
     fn check_response<T: DeserializeOwned>(&self, to: u64, bytes: &[u8]) -> Result<T, LinkError> {
         let (disk, result) = wire::decode_response::<T>(bytes)
             // The request may have been executed, but this build cannot decode the response.
-            .map_err(|error| LinkError::Unknown(format!("replica {to} answered {error}")))?;
+            .map_err(|error| LinkError::Unknown(format!("replica {to} responded {error}")))?;
         match result {
             Err(Refusal::UnknownDisk { .. }) => {
                 self.fatal.report(format!(
@@ -114,7 +114,7 @@ impl Link {
             Err(refusal) => Err(LinkError::Refused(refusal)),
             Ok(value) if self.disks.check_or_record(to, disk) => Ok(value),
             // The request was executed, but by a replica with a different disk id.
-            Ok(_) => Err(LinkError::Unknown(format!("replica {to} answered from another disk"))),
+            Ok(_) => Err(LinkError::Unknown(format!("replica {to} responded from another disk"))),
         }
     }
 }

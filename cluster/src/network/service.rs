@@ -101,7 +101,7 @@ impl Handler for RpcHandler {
         let from = from.filter(|_| !crate::mutant::Mutant::ClaimedReplicaBelieved.is_planted());
         if let Some(authenticated) = from.filter(|authenticated| *authenticated != claimed) {
             metrics::counter!("mpss_tls_refused_total", "door" => "raft", "reason" => "other_replica").increment(1);
-            tracing::warn!(proved = %authenticated, %claimed, "a node speaks as another: its connection is ended");
+            tracing::warn!(proved = %authenticated, %claimed, "a node claims another node's identity; closing its connection");
             return None;
         }
         let begun = service
@@ -339,7 +339,7 @@ impl Service {
         let result =
             self.scope.on_dedicated("starts", async move { starts.handle_announcement(from, &query, had).await }).await;
         result.ok_or(Refusal::Stopped)?.map_err(|error| {
-            self.link.fatal.report(format!("noting the start of replica {from} failed: {error}"));
+            self.link.fatal.report(format!("recording the incarnation of replica {from} failed: {error}"));
             Refusal::Stopped
         })
     }

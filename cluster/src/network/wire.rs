@@ -92,7 +92,7 @@ pub(crate) enum Refusal {
     #[error("this is replica {node} of province {province}")]
     WrongTarget { node: u64, province: u8 },
     /// The sender belongs to a group with different initial members.
-    #[error("replica {node} belongs to a group with other founders")]
+    #[error("replica {node} belongs to a group with other initial members")]
     OtherGroup { node: u64 },
     /// The sender's disk id differs from the recorded one.
     #[error("replica {node} was known with another disk")]
@@ -110,7 +110,7 @@ pub(crate) enum Refusal {
     #[error("this replica is installing a snapshot")]
     Installing,
     /// The sender has left the group or has not been added to it.
-    #[error("the asking replica is not in the group")]
+    #[error("the requesting replica is not in the group")]
     NotInGroup,
 }
 
@@ -365,9 +365,9 @@ pub(crate) fn take_envelope(bytes: &mut Bytes) -> Result<Envelope, CodecError> {
         kind: Kind::ALL
             .into_iter()
             .find(|known| *known as u8 == kind)
-            .ok_or_else(|| CodecError::Malformed(format!("{kind} is no kind of request")))?,
+            .ok_or_else(|| CodecError::Malformed(format!("{kind} is not a request kind")))?,
         province: ProvinceId::new(province)
-            .ok_or_else(|| CodecError::Malformed(format!("{province} is no province")))?,
+            .ok_or_else(|| CodecError::Malformed(format!("{province} is not a province")))?,
         group: bytes.get_u64_le(),
         from: bytes.get_u64_le(),
         from_disk: bytes.get_u64_le(),
@@ -402,7 +402,7 @@ pub(crate) fn decode_response<T: DeserializeOwned>(bytes: &[u8]) -> Result<(u64,
     let result = match bytes[1] {
         0 => Ok(codec::decode_body(body)?),
         1 => Err(codec::decode_body(body)?),
-        other => return Err(CodecError::Malformed(format!("{other} is no status"))),
+        other => return Err(CodecError::Malformed(format!("{other} is not a status"))),
     };
     Ok((disk, result))
 }
@@ -468,7 +468,7 @@ pub(crate) fn decode_append(mut body: Bytes) -> Result<(AppendHead, Vec<RaftEntr
         previous = Some(entry.id.index);
         let length = entry.bytes as usize;
         if length > body.len() {
-            return Err(malformed("cut off in an entry"));
+            return Err(malformed("truncated entry"));
         }
         let payload = body.split_to(length);
         let payload = match entry.kind {
@@ -481,7 +481,7 @@ pub(crate) fn decode_append(mut body: Bytes) -> Result<(AppendHead, Vec<RaftEntr
         entries.push(RaftEntry { log_id: entry.id.into(), payload });
     }
     if !body.is_empty() {
-        return Err(malformed("something is behind the entries"));
+        return Err(malformed("trailing bytes after the entries"));
     }
     Ok((head, entries))
 }
@@ -518,12 +518,12 @@ pub(crate) fn decode_propose(mut body: Bytes) -> Result<(u32, Vec<Bytes>), Codec
         }
         let length = body.get_u32_le() as usize;
         if length > body.len() {
-            return Err(malformed("cut off in a command"));
+            return Err(malformed("truncated command"));
         }
         commands.push(body.split_to(length));
     }
     if !body.is_empty() {
-        return Err(malformed("something is behind the commands"));
+        return Err(malformed("trailing bytes after the commands"));
     }
     Ok((deadline_ms, commands))
 }

@@ -45,7 +45,7 @@ impl Papers {
                     // The receiver is dropped once there is a majority.
                     Ok(HoldAnswer::Held) => drop(held.try_send(node)),
                     response => {
-                        tracing::warn!(node, paper = shelf::name(id), answer = ?response, "a replica has not taken a paper")
+                        tracing::warn!(node, paper = shelf::name(id), answer = ?response, "a replica has not stored a blob")
                     }
                 }
             });
@@ -119,7 +119,7 @@ impl Papers {
             Ok(_) => HoldAnswer::Held,
             Err(PaperError::DiskFull) => HoldAnswer::DiskFull,
             Err(error) => {
-                tracing::warn!(paper = shelf::name(request.id), ?error, "a paper could not be taken");
+                tracing::warn!(paper = shelf::name(request.id), ?error, "a blob could not be stored");
                 HoldAnswer::Failed
             }
         }

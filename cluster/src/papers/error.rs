@@ -18,7 +18,7 @@ pub enum PaperError {
     #[error("the file cannot be read or written")]
     Disk(#[source] io::Error),
     /// No reachable replica has a valid copy.
-    #[error("no replica in reach has a sound copy of the file")]
+    #[error("no reachable replica has an intact copy of the file")]
     Missing,
     /// Too few voters have stored the blob; the log must not refer to it yet.
     #[error("only {holders} of {voters} voting replicas have the file")]

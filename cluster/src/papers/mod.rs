@@ -2,7 +2,7 @@
 //! 3.4). Blobs are immutable and keyed by SHA-256, so all copies with the right hash are interchangeable.
 //!
 //! ```text
-//!  begin ─▶ Draft ─ finish ─▶ Finished ─ keep ─▶ papers/SHA-256 ─ replicate ─▶ on a majority: the log may refer to it
+//!  begin ─▶ Draft ─ finish ─▶ Finished ─ keep ─▶ blobs/SHA-256  ─ replicate ─▶ on a majority: the log may refer to it
 //!             └─── dropped: data discarded ──┘          ▲
 //!                                  open, ensure ────────┴─ fetched from another replica if missing or corrupt
 //! ```
@@ -141,7 +141,7 @@ impl Papers {
                     papers.verified.lock().insert(id);
                     return Ok(copy);
                 }
-                tracing::warn!(paper = shelf::name(id), "a paper is damaged; it is fetched from another replica");
+                tracing::warn!(paper = shelf::name(id), "a blob is damaged; fetching it from another replica");
             }
             papers.verified.lock().remove(&id);
             papers.fetch(id, holder).await?;

@@ -128,7 +128,7 @@ impl Replica {
                 let status = self.inner.status.borrow();
                 if status.role == Role::Leader && status.voters.contains_key(&node) {
                     return Err(MembershipError::Refused(format!(
-                        "replica {node} votes: say first who votes without it"
+                        "replica {node} is a voter: remove it from the voters first"
                     )));
                 }
             }

@@ -160,7 +160,7 @@ pub(crate) async fn open(disk: &Arc<dyn Disk>, name: &str, executes: SupportedVe
     let file = disk.open(name).await?;
     let length = file.len().await?;
     if length < HEAD_BYTES {
-        return Err(corrupt("cut off in its head"));
+        return Err(corrupt("truncated header"));
     }
     let mut bytes = vec![0; usize::try_from(HEAD_BYTES).expect("small")];
     file.read_at(0, &mut bytes).await?;
@@ -282,10 +282,10 @@ impl ChunkReader {
     /// Checks that all content was consumed and that its digest matches.
     fn finish(mut self, head: &SnapshotHead) -> io::Result<()> {
         if self.at < self.chunk.len() {
-            return Err(corrupt("something is behind the state"));
+            return Err(corrupt("trailing bytes after the state"));
         }
         if self.next_chunk()? {
-            return Err(corrupt("something is behind the state"));
+            return Err(corrupt("trailing bytes after the state"));
         }
         if self.digest.digest128() != head.content_digest {
             return Err(corrupt("the digest of the content does not match"));
@@ -322,7 +322,7 @@ pub(crate) async fn load(disk: &Arc<dyn Disk>, snapshot: &SnapshotFile) -> io::R
     let state: State = codec::decode_stream(&mut chunks)?;
     chunks.finish(&snapshot.head)?;
     if state.digest() != snapshot.head.state_digest || state.province() != snapshot.head.province {
-        return Err(corrupt("the state is another one than the head says"));
+        return Err(corrupt("the state does not match the header's digest"));
     }
     #[cfg(feature = "mutants")]
     let state = apply_mutant(state);

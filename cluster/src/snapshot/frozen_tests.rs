@@ -277,7 +277,7 @@ async fn snapshot_keeps_version_and_older_binary_rejects_it() {
 
     let refused = read(SupportedVersions::up_to(StateVersion::FIRST)).await.map(|_| ()).unwrap_err();
     let what =
-        format!("{name} cannot be used: this replica executes state versions 1 to 1; the snapshot is of version");
+        format!("{name} cannot be used: this replica supports state versions 1 to 1; the snapshot is of version");
     assert!(matches!(&refused, StartError::Foreign(message) if message.starts_with(&what)), "{refused}");
 }
 

@@ -39,11 +39,11 @@ pub(crate) fn unseal(bytes: &[u8], executes: SupportedVersions) -> io::Result<Sn
     }
     let head: SnapshotHead = codec::decode(body).map_err(malformed)?;
     if head.membership.to_raft().is_none() {
-        return Err(corrupt("a voter is no member"));
+        return Err(corrupt("a voter is not a member"));
     }
     let used = sealed_file::seal(&head).len();
     if bytes[used..].iter().any(|byte| *byte != 0) {
-        return Err(corrupt("something is behind the head"));
+        return Err(corrupt("trailing bytes after the head"));
     }
     Ok(head)
 }

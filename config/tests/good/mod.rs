@@ -1,4 +1,4 @@
-//! A good settings file, and what is told about one that has more in it.
+//! A valid configuration file, and the errors for additions to it.
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 
 use mpss_config::{Settings, SettingsError};
@@ -14,7 +14,7 @@ data_dir = \"/var/lib/mpss\"
 1 = \"00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff\"
 ";
 
-/// What is told about `text` after [`GOOD`] (so it begins in line 8), with environment variables.
+/// Returns the errors for [`GOOD`] followed by `text` (from line 8), with these environment variables.
 pub(crate) fn told(text: &str, variables: &[(&str, &str)]) -> Vec<String> {
     let environment = variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
     let error = Settings::parse(&format!("{GOOD}{text}"), "file x.toml", environment).unwrap_err();

@@ -152,24 +152,26 @@ fn production_code_follows_the_rules() {
     assert!(violations.is_empty(), "{}", violations.join("\n"));
 }
 
-/// The name without what it stands in, without its number and in the singular.
+/// Returns the name without its numeric or `sp_` prefix and without a plural ending.
 fn bare(name: &str) -> &str {
     let name = name.trim_start_matches(|letter: char| letter.is_ascii_digit() || letter == '_');
     name.trim_start_matches("sp_").trim_end_matches('s')
 }
 
-/// Whoever has found the rules of a capability finds its channel and its business script by the same name.
+/// A feature has the same name in `domain`, in the API handlers and in the business scripts.
 #[test]
-fn a_capability_has_one_name() {
+fn feature_has_the_same_name_in_every_layer() {
     let names_in = |directory: &str| -> BTreeSet<String> {
         let paths = entries_below(&root().join(directory));
         paths.iter().map(|path| bare(&path.file_stem().expect("a name").to_string_lossy()).to_owned()).collect()
     };
     let (channels, scripts) = (names_in("node/api/src"), names_in("domain/tests/scripts"));
     let mut capabilities = 0;
-    for room in std::fs::read_dir(root().join("domain/src")).expect("the rooms") {
-        let room = room.expect("a readable entry").path();
-        for capability in room.read_dir().into_iter().flatten().map(|entry| entry.expect("a readable entry").path()) {
+    for directory in std::fs::read_dir(root().join("domain/src")).expect("the rooms") {
+        let directory = directory.expect("a readable entry").path();
+        for capability in
+            directory.read_dir().into_iter().flatten().map(|entry| entry.expect("a readable entry").path())
+        {
             let name = capability.file_name().expect("a name").to_string_lossy().into_owned();
             // Awards and draws are two capabilities.
             if !capability.is_dir() || name == "lottery" {
@@ -184,7 +186,7 @@ fn a_capability_has_one_name() {
 }
 
 #[test]
-fn file_names_say_what_is_inside() {
+fn file_names_are_specific() {
     for member in workspace_members() {
         let directory = member.manifest_path.parent().expect("a manifest is in a directory").as_std_path();
         for path in ["src", "tests"].iter().flat_map(|name| entries_below(&directory.join(name))) {
@@ -196,7 +198,7 @@ fn file_names_say_what_is_inside() {
 }
 
 #[test]
-fn the_architecture_document_names_only_what_is_there() {
+fn paths_in_architecture_document_exist() {
     let text = std::fs::read_to_string(root().join("docs/ARCHITECTURE.md")).expect("docs/ARCHITECTURE.md");
     let mut checked = 0;
     // Every other piece between back-ticks is code; those with a slash or a Rust ending are paths.
@@ -212,14 +214,14 @@ fn the_architecture_document_names_only_what_is_there() {
 }
 
 #[test]
-fn the_gate_runs_the_commands_of_the_readme() {
+fn ci_runs_the_readme_commands() {
     let readme = std::fs::read_to_string(root().join("README.md")).expect("README.md");
-    let gate = std::fs::read_to_string(root().join(".ci/run")).expect(".ci/run");
-    for (in_readme, in_gate) in [
+    let script = std::fs::read_to_string(root().join(".ci/run")).expect(".ci/run");
+    for (in_readme, in_script) in [
         ("cargo test --workspace", "cargo test --workspace"),
         ("cargo run -- demo --once", "cargo run --locked -- demo --once"),
     ] {
         assert!(readme.contains(in_readme), "the README does not show `{in_readme}`");
-        assert!(gate.contains(in_gate), "the gate does not run `{in_gate}`");
+        assert!(script.contains(in_script), ".ci/run does not run `{in_script}`");
     }
 }

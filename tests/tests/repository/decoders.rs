@@ -1,12 +1,12 @@
-//! Every decoder over its seeds, over damaged seeds and over noise: it may refuse and must not panic.
-//! The same functions are searched for longer by `fuzz.sh`.
+//! Runs every decoder on its seeds, on mutated seeds and on random bytes. A decoder may fail but must not panic.
+//! `fuzz.sh` runs the same functions under libFuzzer.
 
 #![allow(clippy::expect_used, reason = "a test")]
 
 use mpss_tests::decoders::{self, Decoder};
 use mpss_tests::seeded::Seeded;
 
-/// Damaged seeds and pieces of noise for each decoder.
+/// Number of mutated and random inputs per decoder.
 const ROUNDS: usize = 4_000;
 
 fn read(decoder: &Decoder, bytes: &[u8], origin: &str) -> bool {
@@ -15,12 +15,12 @@ fn read(decoder: &Decoder, bytes: &[u8], origin: &str) -> bool {
 }
 
 #[test]
-fn every_decoder_has_seeds_it_understands_and_seeds_it_refuses() {
+fn every_decoder_has_valid_and_invalid_seeds() {
     for decoder in decoders::ALL {
         let seeds = decoders::seeds(decoder.name);
         for (name, bytes) in &seeds {
             let understood = read(decoder, bytes, name);
-            // A seed's name says what must become of it, so that a decoder that refuses everything is noticed.
+            // A seed's name gives the expected result, so that a decoder that rejects everything fails the test.
             assert_eq!(understood, !name.starts_with("bad"), "{}/{name}", decoder.name);
         }
         assert!(seeds.iter().any(|(name, _)| !name.starts_with("bad")), "{} has no good seed", decoder.name);
@@ -29,7 +29,7 @@ fn every_decoder_has_seeds_it_understands_and_seeds_it_refuses() {
 }
 
 #[test]
-fn every_folder_of_seeds_has_its_decoder() {
+fn every_seed_directory_has_a_decoder() {
     let folder = decoders::seed_folder("");
     for entry in std::fs::read_dir(folder).expect("seeds") {
         let name = entry.expect("an entry").file_name().to_string_lossy().into_owned();
@@ -38,7 +38,7 @@ fn every_folder_of_seeds_has_its_decoder() {
 }
 
 #[test]
-fn damaged_seeds_and_noise_panic_nowhere() {
+fn mutated_and_random_inputs_never_panic() {
     let seeded = Seeded::from_environment();
     for decoder in decoders::ALL {
         let mut seeded = seeded.fork(decoder.name);

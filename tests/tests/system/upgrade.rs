@@ -89,7 +89,7 @@ fn a_rolling_upgrade_changes_the_rules_and_fails_no_request() {
             "{status}\n{}",
             back.process.log_tail()
         );
-        let why = format!("this replica executes state versions 1 to 1; the log asks for {NEWEST} at entry");
+        let why = format!("this replica supports state versions 1 to 1; the log asks for {NEWEST} at entry");
         assert!(log.contains(&why), "{}", back.process.log_tail());
         trade.buy("44", "after", &shop.buyers[0], &shop.product).await.expect("answered");
         back.add_setting(UPGRADED);

@@ -211,7 +211,7 @@ async fn carry(stream: Box<dyn Stream>, calls: &mut mpsc::Receiver<Call>) -> boo
                 if frame.check().is_err() {
                     break;
                 }
-                // A caller that no longer waits has been told already.
+                // A caller that no longer waits has already received a timeout.
                 let _ = caller.send(frame.payload);
             }
         }

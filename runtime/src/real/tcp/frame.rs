@@ -81,7 +81,7 @@ impl Frame {
             return Ok(());
         }
         let bytes = self.payload.len();
-        tracing::warn!(bytes, "a message between nodes was changed on its way: the connection is begun again");
+        tracing::warn!(bytes, "a message between nodes was corrupted in transit; reconnecting");
         Err(io::Error::new(io::ErrorKind::InvalidData, "the checksum of a frame does not match"))
     }
 }
@@ -128,7 +128,7 @@ pub(super) fn take(buffer: &mut BytesMut) -> io::Result<Option<Frame>> {
     let kind = match header.get_u8() {
         1 => Kind::Request,
         2 => Kind::Response,
-        other => return Err(io::Error::new(io::ErrorKind::InvalidData, format!("{other} is no kind of frame"))),
+        other => return Err(io::Error::new(io::ErrorKind::InvalidData, format!("{other} is not a frame kind"))),
     };
     let (id, sum, deadline_ms) = (header.get_u32_le(), header.get_u32_le(), header.get_u32_le());
     if buffer.len() < HEADER_BYTES + length {
