@@ -83,7 +83,7 @@ fn help_tells_units_examples_and_exit_codes() {
 /// What people and scripts were told stays told: a change of the command line changes this file
 /// too, and is seen in review.
 #[test]
-fn help_is_what_it_was() {
+fn help_matches_the_golden_file() {
     let mut text = String::new();
     let mut command = command().term_width(100);
     command.build();
@@ -102,6 +102,10 @@ fn help_is_what_it_was() {
         }
     }
     let text: Vec<&str> = text.lines().map(str::trim_end).collect();
+    if std::env::var_os("MPSS_UPDATE_GOLDEN").is_some() {
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/src/command_line/help.txt");
+        return std::fs::write(path, format!("{}\n", text.join("\n").trim_end())).expect("help.txt is writable");
+    }
     let golden: Vec<&str> = include_str!("../help.txt").lines().collect();
     assert_eq!(text.join("\n").trim_end(), golden.join("\n").trim_end());
 }
