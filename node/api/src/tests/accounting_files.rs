@@ -138,7 +138,7 @@ async fn cdr_files_are_pushed_signed_and_in_order_until_accepted() {
         (settings.accounting.cdr_push_url, settings.accounting.cdr_push_key) = (url, "5b".repeat(32));
     })
     .await;
-    assert_eq!(shop.close_file("one").await["number"], 2, "behind the empty one of the day before");
+    assert_eq!(shop.close_file("one").await["number"], 2, "after the empty file of the previous day");
     shop.trial.until("both", |state| (state.last_cdr_file_pushed() == 2).then_some(())).await;
     assert_eq!(*seen.lock(), ["PUT 1.txt", "PUT 1.txt", "PUT 2.txt"]);
 }

@@ -53,7 +53,7 @@ impl Banking {
 
     /// Final state of a top-up that was accepted.
     async fn came_to(&self, taken: &Told) -> Value {
-        let path = taken.header("location").expect("it says where").to_owned();
+        let path = taken.header("location").expect("a Location header").to_owned();
         let told = self.shop.ask(Asking::get(path).header("prefer", "wait=20")).await.is(200);
         assert_eq!(told.header("preference-applied"), Some("wait=20"));
         told.json()

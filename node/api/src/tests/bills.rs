@@ -180,7 +180,7 @@ async fn later_bill_of_same_customer_needs_no_password() {
     }
     let made = || Asking::post("/v1/orders", "o3", &without_password(1, &product, "B-2", "200.00"));
     let first = shop.ask(made()).await.is(201);
-    assert_eq!(shop.ask(made()).await.is(201).bytes, first.bytes, "the first answer again");
+    assert_eq!(shop.ask(made()).await.is(201).bytes, first.bytes, "the response is replayed");
     // With the password it is a different request, and without the bill it needs one.
     order("o3", paying(1, &product, "B-2", "200.00")).await.problem(422, "duplicate_request");
     let mut body = purchase(1, &product);

@@ -87,7 +87,7 @@ async fn card_is_requested_bound_by_the_bank_and_confirmed() {
     let heard = desk.heard(&id).await;
     assert_eq!((heard.notices, heard.card.as_str()), (1, "622202*********0128"));
     assert_eq!(heard.answered.unwrap().status, 201);
-    assert_eq!(desk.ask(1, "ask", CARD).await.is(202).bytes, asked.bytes, "the first answer again");
+    assert_eq!(desk.ask(1, "ask", CARD).await.is(202).bytes, asked.bytes, "the response is replayed");
     desk.ask(1, "ask", "4111111111111111").await.problem(422, "duplicate_request");
 
     let (code, card) = desk.shop.trial.context.replica.read(|state| {

@@ -122,5 +122,5 @@ async fn card_change_needs_bank_signature_and_all_fields() {
     let calls = shop.elsewhere.calls();
     let (province, _, call) = calls.last().unwrap();
     assert_eq!((province.code(), call.path.as_str()), (51, elsewhere));
-    assert!(call.headers.iter().any(|(name, _)| name == "mpss-signature"), "it is passed on as it was signed");
+    assert!(call.headers.iter().any(|(name, _)| name == "mpss-signature"), "it is forwarded with its signature");
 }

@@ -31,7 +31,7 @@ async fn evicted_order_is_read_replayed_and_refunded() {
     shop.trial.cool_down().await;
     assert_eq!(timeless(shop.get(&path).await), delivered);
     assert_eq!(timeless(shop.as_sp(&partner, Asking::get(&own_path)).await), as_its_sp);
-    assert_eq!(shop.trial.context.replica.read(|state| state.row_counts().orders), 0, "looking changes nothing");
+    assert_eq!(shop.trial.context.replica.read(|state| state.row_counts().orders), 0, "a read changes nothing");
     shop.get(&format!("{}99", &path[..path.len() - 2])).await.problem(404, "order_not_found");
     assert_eq!((buy().await.is(201).bytes, balance()), (first.bytes, Money::yuan(9)));
 

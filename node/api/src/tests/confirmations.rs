@@ -57,7 +57,7 @@ async fn confirmation_code_pays_once() {
     );
     assert_eq!(shop.status(&order).await, "delivering");
     let again = shop.post("/v1/confirmations", "yes", word(1, &code, "agree")).await.is(201);
-    assert_eq!(again.bytes, said.bytes, "the first answer again");
+    assert_eq!(again.bytes, said.bytes, "the response is replayed");
     shop.post("/v1/confirmations", "more", word(1, &code, "agree")).await.problem(422, "nothing_to_confirm");
     shop.post("/v1/confirmations", "yes", word(1, "999999", "agree")).await.problem(422, "duplicate_request");
     assert_eq!(shop.get(&format!("/v1/accounts/{account}")).await.is(200).json()["balance"], "9.00");

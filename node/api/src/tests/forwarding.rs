@@ -151,7 +151,7 @@ async fn visitors_order_is_accepted_here_and_paid_at_home() {
     assert_eq!((&message["order_id"], &message["amount_fen"]), (&order["order_id"], &json!(200)));
     let again = shop.ask(make()).await.is(201);
     assert_eq!((again.bytes, again.headers.contains_key("idempotent-replayed")), (told.bytes, true));
-    assert_eq!(shop.elsewhere.calls().len(), 1, "what is decided is not asked for again");
+    assert_eq!(shop.elsewhere.calls().len(), 1, "a decided request is not sent again");
 }
 
 #[tokio::test(start_paused = true)]

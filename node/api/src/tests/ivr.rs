@@ -133,7 +133,7 @@ async fn caller_gets_balance_freezes_and_unfreezes_with_sms_notifications() {
     let (says, answer) = shop.plays(&mut call, &[&format!("{RIGHT}#")]).await;
     assert_eq!(says[0], "account_frozen", "{answer}");
     assert_eq!(shop.account_is(1), AccountStatus::Frozen { until: None });
-    assert_eq!(shop.texts_about(|text| matches!(text, SmsText::AccountFrozen { .. })), 1, "told by text as well");
+    assert_eq!(shop.texts_about(|text| matches!(text, SmsText::AccountFrozen { .. })), 1, "an SMS is sent too");
     let (says, _) = shop.plays(&mut call, &["3", RIGHT]).await;
     assert_eq!(says[0], "account_thawed");
     assert_eq!(shop.account_is(1), AccountStatus::Active);
@@ -312,7 +312,7 @@ async fn call_ends_on_hang_up_or_step_limit() {
     assert_eq!((&told["next"], &told["prompts"]), (&json!("hang_up"), &json!([])));
     let (says, answer) = shop.plays(&mut call, &["2", RIGHT]).await;
     assert_eq!(says, ["account_frozen", "call_too_long", "goodbye"], "{answer}");
-    assert_eq!(shop.account_is(1), AccountStatus::Frozen { until: None }, "what was entered in time is done");
+    assert_eq!(shop.account_is(1), AccountStatus::Frozen { until: None }, "input entered in time is executed");
 }
 
 #[tokio::test(start_paused = true)]

@@ -55,7 +55,7 @@ async fn national_products_are_listed_while_national_platform_is_down() {
         (&flight["province"], &flight["version"], &flight["price"], &flight["sp_name"]),
         (&json!("00"), &json!(3), &json!("9.00"), &json!("airline"))
     );
-    assert_eq!(shop.elsewhere.calls().len(), 1, "its silence is remembered for a moment");
+    assert_eq!(shop.elsewhere.calls().len(), 1, "the timeout is cached briefly");
 }
 
 #[tokio::test(start_paused = true)]

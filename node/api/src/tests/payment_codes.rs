@@ -53,14 +53,14 @@ async fn payment_code_pays_once_without_number_or_password() {
     assert_eq!((&body["account_id"], &body["amount"]), (&json!(account), &json!("20.00")));
     let code = digits(&issued);
     assert!(code.starts_with("5144") && code.len() == 18);
-    assert_eq!(shop.code(&account, "code", "20.00").await.is(201).bytes, issued.bytes, "the first answer again");
+    assert_eq!(shop.code(&account, "code", "20.00").await.is(201).bytes, issued.bytes, "the response is replayed");
     assert_ne!(digits(&shop.code(&account, "other", "20.00").await.is(201)), code);
 
     let ordered = shop.present("buy", &product, &code).await.is(201);
     let order = ordered.json();
     assert_eq!((&order["amount"], &order["channel"]), (&json!("2.00"), &json!("pos")));
     assert_eq!(shop.balance(&account).await, "98.00");
-    assert_eq!(shop.present("buy", &product, &code).await.is(201).bytes, ordered.bytes, "the first answer again");
+    assert_eq!(shop.present("buy", &product, &code).await.is(201).bytes, ordered.bytes, "the response is replayed");
     shop.present("more", &product, &code).await.problem(422, "payment_code_used");
     let other = digits(&shop.code(&account, "third", "1.99").await.is(201));
     shop.present("buy", &product, &other).await.problem(422, "duplicate_request");
@@ -139,6 +139,6 @@ async fn payment_code_is_never_written_to_disk() {
     shop.present("buy", &product, &code).await.is(201);
     let bytes = what_is_left_of(shop).await;
     let holds = |text: &str| bytes.windows(text.len()).any(|window| window == text.as_bytes());
-    assert!(holds("a ride"), "the product is there, so this looks in the right place");
-    assert!(!holds(&code), "a code is on the disk in the clear");
+    assert!(holds("a ride"), "the search finds the product, so it covers the right files");
+    assert!(!holds(&code), "a code is on disk in plaintext");
 }

@@ -211,6 +211,6 @@ async fn pin_is_never_written_to_disk() {
     assert_eq!(shown["cards"][0]["pin"], PIN[1]);
     let bytes = what_is_left_of(shop).await;
     let holds = |text: &str| bytes.windows(text.len()).any(|window| window == text.as_bytes());
-    assert!(holds("2026/001"), "the batch is there, so this looks in the right place");
-    assert!(PIN.iter().all(|pin| !holds(pin)), "a PIN is on the disk in the clear");
+    assert!(holds("2026/001"), "the search finds the batch, so it covers the right files");
+    assert!(PIN.iter().all(|pin| !holds(pin)), "a PIN is on disk in plaintext");
 }

@@ -28,7 +28,7 @@ impl Recharging {
         for (pin, worth_fen) in [(PIN, 5_000), (OTHER, 3_000)] {
             platform.book.lock().set_card(pin, Card { worth_fen, state: Standing::Active, key: None });
         }
-        let safe = trial.context.pins.clone().expect("a trial has a vault");
+        let safe = trial.context.pins.clone().expect("the test node has a vault");
         trial.context.rails.recharge = Some(Arc::new(RechargeRail::new(Arc::new(platform.clone()), safe)));
         let actors = trial.actors().await;
         Self { shop: Shop::open_over(trial, |_| {}), platform, _actors: actors }
@@ -44,7 +44,7 @@ impl Recharging {
 
     /// Final state of a top-up that was accepted.
     async fn came_to(&self, taken: &Told) -> Value {
-        let path = taken.header("location").expect("it says where").to_owned();
+        let path = taken.header("location").expect("a Location header").to_owned();
         let told = self.shop.ask(Asking::get(path).header("prefer", "wait=20")).await.is(200);
         assert_eq!(told.header("preference-applied"), Some("wait=20"));
         told.json()

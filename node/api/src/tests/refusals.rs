@@ -395,7 +395,7 @@ async fn catalogue_explains_hidden_products() {
     let (shown, because) = look(visitor(1), "&location=51").await;
     assert_eq!(shown, [everywhere.as_str()]);
     assert_eq!(because, ["not_its_subscriber", "not_visiting_now"]);
-    assert_eq!(shop.elsewhere.calls().len(), 1, "what the national platform said is kept for a moment");
+    assert_eq!(shop.elsewhere.calls().len(), 1, "the national catalogue is cached briefly");
     let silent = shop.get("/v1/catalogue?msisdn=13999999999").await;
     assert_eq!(silent.problem(422, "unknown_number").as_deref(), Some("msisdn"));
 }

@@ -7,7 +7,7 @@ async fn twice(shop: &Shop, status: u16, make: impl Fn() -> Asking, other: Optio
     let first = shop.ask(make()).await.is(status);
     assert_eq!(first.header("idempotent-replayed"), None);
     let again = shop.ask(make()).await.is(status);
-    assert_eq!(again.bytes, first.bytes, "the first answer, byte by byte");
+    assert_eq!(again.bytes, first.bytes, "the replayed response is identical");
     assert_eq!(again.header("idempotent-replayed"), Some("true"));
     for name in ["mpss-log-index", "location", "content-type"] {
         assert_eq!(again.header(name), first.header(name), "{name}");

@@ -28,7 +28,7 @@ async fn account_life_cycle_from_opening_to_closing() {
         "daily_limit": "500.00", "per_payment_limit": "200.00", "tier": "full", "language": "en",
     });
     let told = shop.post("/v1/accounts", "open", open.clone()).await;
-    assert_eq!(told.problem(400, "invalid_choice").as_deref(), Some("tier"), "nobody vouches for themselves");
+    assert_eq!(told.problem(400, "invalid_choice").as_deref(), Some("tier"), "a subscriber cannot claim the full tier");
     open["tier"] = json!("anonymous");
     let told = shop.post("/v1/accounts", "open", open).await.is(201);
     let opened = index(&told);
@@ -269,7 +269,7 @@ async fn waiting_read_returns_when_order_is_final() {
     let path = format!("/v1/orders/{id}");
     let now = shop.get(&path).await.is(200);
     assert_eq!((now.json()["status"].clone(), now.header("preference-applied")), (json!("delivering"), None));
-    assert!(now.json()["resolves_by"].is_string(), "an open order shows its clock");
+    assert!(now.json()["resolves_by"].is_string(), "an open order shows when it resolves");
     let waiting = shop.ask(Asking::get(path.clone()).header("prefer", "wait=30"));
     let deliver = async {
         // The read is polled first, so it is waiting before the order becomes final.

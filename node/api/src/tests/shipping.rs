@@ -69,7 +69,7 @@ async fn product_is_shipped_and_received() {
         let order = id.parse().expect("an order");
         state.shipment_of(order).is_some_and(|row| row.to.is_some())
     });
-    assert!(!known, "whoever has received goods need not be known any more");
+    assert!(!known, "the recipient is erased after receipt");
 }
 
 #[tokio::test(start_paused = true)]

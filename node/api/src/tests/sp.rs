@@ -175,7 +175,7 @@ async fn keys_are_set_listed_and_revoked_and_no_secret_is_shown_or_stored() {
     let bytes = what_is_left_of(shop).await;
     let clear = hex::decode(SECRET).unwrap();
     for secret in [clear.as_slice(), SECRET.as_bytes(), b"pass-word-1"] {
-        assert!(!bytes.windows(secret.len()).any(|window| window == secret), "a secret is on the disk in the clear");
+        assert!(!bytes.windows(secret.len()).any(|window| window == secret), "a secret is on disk in plaintext");
     }
 }
 
@@ -486,7 +486,7 @@ async fn sp_charge_waits_for_confirmation_and_its_result_is_an_event() {
     let charged = shop.as_sp(&partner, part()).await.is(200).json();
     assert_eq!((&charged["status"], &charged["amount"]), (&json!("delivering"), &json!("1.00")));
     let again = shop.as_sp(&partner, charge(&partner.product, "c2", true)).await.is(201);
-    assert_eq!(again.bytes, first.bytes, "the first answer, whatever was charged since");
+    assert_eq!(again.bytes, first.bytes, "the response is replayed despite later charges");
 
     let asked = shop.as_sp(&partner, charge(&partner.product, "c3", false)).await.is(201).json();
     let code = shop.code_sent();
@@ -529,7 +529,7 @@ async fn sp_uploads_only_its_own_products() {
     let again = shop.as_sp(&partner, upload("one")).await.is(201).json();
     assert_eq!(again["product_id"], first["product_id"], "the same request makes nothing twice");
     let others = shop.as_sp(&stranger, upload("one")).await.is(201).json();
-    assert_ne!(others["product_id"], first["product_id"], "request ids of two SPs never meet");
+    assert_ne!(others["product_id"], first["product_id"], "idempotency keys are per SP");
     shop.ask(upload("unsigned")).await.problem(401, "signature_missing");
     let named =
         json!({"sp_id": stranger.sp, "title": "a", "application": "ticketing", "scope": "local", "price": "3.00"});

@@ -21,7 +21,7 @@ impl Shop {
         purchase["quantity"] = json!(quantity);
         let order = self.post("/v1/orders", "hall-buy", purchase).await.is(201).json();
         let order = order["order_id"].as_str().unwrap().to_owned();
-        assert!(self.shown(&order).await.is_empty(), "nothing is given out before it is delivered");
+        assert!(self.shown(&order).await.is_empty(), "nothing is revealed before delivery");
         let accepted = json!({"result": "accepted"});
         self.post(&format!("/v1/orders/{order}/delivery"), "hall-deliver", accepted).await.is(200);
         order
@@ -91,7 +91,7 @@ async fn forged_ticket_is_refused() {
     let theirs =
         TicketSigner::new(&[9; 32]).sign(mpss_domain::fulfilment::tickets::TicketId { order: order_id, place: 1 });
     let told = shop.gate("f7", &json!(theirs)).await;
-    assert_ne!(told.json()["code"], "ticket_not_found", "it was passed on");
+    assert_ne!(told.json()["code"], "ticket_not_found", "it was forwarded");
 
     let path = format!("/v1/orders/{order}/tickets");
     shop.get(&format!("{path}?msisdn={}", local(2))).await.problem(422, "not_the_buyer");

@@ -171,7 +171,7 @@ async fn pending_payment_ends_with_notification_retried_until_accepted() {
     let told = here.until("N1", "the notice, twice", |order| order.notices >= 2).await;
     let notice = told.notice.unwrap();
     assert_eq!((notice.status.as_str(), json!(notice.notice_id)), ("paid", pending.body["payment_id"].clone()));
-    assert_eq!(here.tester_sees().await["refused"], 0, "the same id tells the same");
+    assert_eq!(here.tester_sees().await["refused"], 0, "the same key gets the same response");
     let shown = here.about("N1", "query", 1, json!({})).await;
     assert_eq!(shown.body["status"], "reserved", "{shown:?}");
     // The confirmation captures the hold.
@@ -244,7 +244,7 @@ async fn simulated_upp_follows_its_delivery_scenario() {
         let told = here.until(number, "the confirmation", |order| order.answers.len() == 2).await;
         assert_eq!((told.notices, &told.answers[1].1.body["status"]), (1, &json!("captured")), "{told:?}");
     }
-    assert_eq!(here.upp.temper.manner_to("N5").next, [], "the first notice about it was lost");
+    assert_eq!(here.upp.temper.manner_to("N5").next, [], "its first notification was lost");
     let unknown = here.upp.run("N1", "wish", Errand::once(payment(1, "virtual", 1))).await;
     assert!(unknown.is_err_and(|what| what.contains("reversal")));
 }
@@ -328,7 +328,7 @@ async fn invalid_upp_request_names_the_field() {
     let heard = here.about("N9", "confirmation", 1, json!({})).await;
     assert_eq!((heard.status, &heard.body["code"]), (404, &json!("upp_order_not_found")), "{heard:?}");
     let kept = here.shop.trial.context.replica.read(|state| state.upp_orders().count());
-    assert_eq!(kept, 0, "something was kept");
+    assert_eq!(kept, 0, "a file was stored");
     // A business refusal is stored under the order number.
     let poor = here.pay("N1", 1, "virtual", 10_001).await;
     assert_eq!((poor.status, &poor.body["code"]), (422, &json!("insufficient_funds")), "{poor:?}");
@@ -363,7 +363,7 @@ async fn upp_request_for_another_province_is_forwarded_with_its_signature() {
     assert_eq!(calls.len(), 5);
     for (province, _, call) in calls {
         assert_eq!(province.code(), 51, "{}", call.path);
-        let signature = call.headers.iter().find(|(name, _)| name == "mpss-signature").expect("it is passed on");
+        let signature = call.headers.iter().find(|(name, _)| name == "mpss-signature").expect("it is forwarded");
         let now = here.shop.trial.context.seams.clock.wall_ms();
         let good =
             mpss_secrets::shared_key_signature::verify(&KEY, &signature.1, now, &call.method, &call.path, &call.body);

@@ -94,7 +94,7 @@ async fn difference_file_resolves_valid_lines_together_and_refuses_others() {
     assert_eq!([&page["differences"][0]["difference_id"], &page["next_cursor"]], [&ids[10], &ids[69]]);
     let list = shop.ask(Asking::get("/v1/differences?status=open").header("accept", "text/csv")).await.is(200);
     let text = std::str::from_utf8(&list.bytes).unwrap();
-    assert!(text.contains(",'=7,") && !text.contains(",=7,"), "no formula of theirs is run");
+    assert!(text.contains(",'=7,") && !text.contains(",=7,"), "a spreadsheet formula is escaped");
     let note = "long ".repeat(39) + "note";
     let filled = text.lines().enumerate().map(|(place, line)| {
         let with = |way: &str| format!("{},{way},{note}\n", line.trim_end_matches(','));
@@ -126,5 +126,5 @@ async fn difference_file_resolves_valid_lines_together_and_refuses_others() {
     assert_eq!((&made["status"], &made["fen"]), (&json!("proposed"), &json!(192_000)));
     shop.decide(made, true, CHECKER).await.is(200);
     assert_eq!(shop.suspense().await, 10_000);
-    assert_eq!(shop.ask(asking).await.json(), result, "the same request is answered the same");
+    assert_eq!(shop.ask(asking).await.json(), result, "the same request gets the same response");
 }
