@@ -88,7 +88,7 @@ fn main() {
     let per = |total: Duration, count: usize| total.as_nanos() as f64 / count as f64;
     println!("purchase   {:>8.0} ns each, worst batch of {BATCH} {worst:?}", per(spent, taken.len()));
     println!(
-        "open order {:>8} bytes each (order, payment, request, text, notice, timer)",
+        "open order {:>8} bytes each (order, payment, request, SMS, webhook, timer)",
         (resident_bytes() - with_accounts) / taken.len()
     );
 

@@ -19,7 +19,7 @@ fn run_all() -> Vec<(String, script::Played)> {
     let mut files: Vec<_> =
         std::fs::read_dir(dir).expect("the scripts").map(|file| file.expect("a file").path()).collect();
     files.sort();
-    assert!(files.len() >= 10, "the scripts are gone: {files:?}");
+    assert!(files.len() >= 10, "the scripts are missing: {files:?}");
     let play = |file: &std::path::PathBuf| {
         let name = file.file_name().expect("named").to_string_lossy().into_owned();
         let text = std::fs::read_to_string(file).expect("a script");
@@ -36,9 +36,9 @@ fn scripts_pass_and_cover_every_refusal() {
     let all: BTreeSet<_> = Refusal::TABLE.iter().map(|(_, code)| *code).collect();
     let not_yet: BTreeSet<_> = NOT_YET.iter().map(|(code, _)| *code).collect();
     let missing: Vec<_> = all.difference(&seen).filter(|code| !not_yet.contains(*code)).collect();
-    assert!(missing.is_empty(), "no script shows {missing:?}");
+    assert!(missing.is_empty(), "no script produces {missing:?}");
     let shown: Vec<_> = not_yet.intersection(&seen).collect();
-    assert!(shown.is_empty(), "{shown:?} can be given by now: take them off the list");
+    assert!(shown.is_empty(), "{shown:?} are now produced by a script: remove them from the list");
 }
 
 /// K9 is excluded, because scripts leave external calls open.
@@ -93,7 +93,7 @@ fn replay_with_eviction(starts: usize) {
             }
         }
     }
-    assert!(recalled > 125 * starts, "only {recalled} rows came back");
+    assert!(recalled > 125 * starts, "only {recalled} rows were recalled");
 }
 
 #[test]

@@ -38,7 +38,7 @@ impl Compared {
 
 impl fmt::Display for Compared {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {} by the books, {} otherwise", self.what, self.books, self.other)
+        write!(f, "{}: {} in the ledger, {} in the records", self.what, self.books, self.other)
     }
 }
 

@@ -120,7 +120,7 @@ pub(crate) fn wallet_payment(state: &mut State, id: PaymentId, against: LedgerAc
         _ => (CdrKind::Charge, None),
     };
     cdrs::charge(state, |state| {
-        let row = state.payment(id).expect("a payment that moves money is kept");
+        let row = state.payment(id).expect("a payment that moves money is retained");
         let plain = cdrs::plain(state, kind, row.msisdn.expect("the payment has a payer"), amount);
         Cdr { event, order: row.order, ..plain }.for_payment(state, id)
     });

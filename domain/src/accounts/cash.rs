@@ -79,7 +79,7 @@ fn track_spending(state: &mut State, account: AccountId, before: Money, after: M
 pub(crate) fn check_cash(state: &State) -> Result<(), String> {
     for (id, cash) in state.accounts.cash.iter() {
         if cash.is_negative() || state.account(*id).is_none() {
-            return Err(format!("{id} has paid out more cash than it took in, or does not exist: {cash}"));
+            return Err(format!("{id} has paid out more cash than it received, or does not exist: {cash}"));
         }
     }
     Ok(())

@@ -114,7 +114,7 @@ pub(crate) fn unfreeze(state: &mut State, id: AccountId) {
 
 /// Clears a freeze and its timer without a journal record or an SMS; the caller records what follows.
 pub(crate) fn lay_aside(state: &mut State, id: AccountId) {
-    let account = state.accounts.by_id.get_mut(&id).expect("a frozen account is kept");
+    let account = state.accounts.by_id.get_mut(&id).expect("a frozen account exists");
     let before = std::mem::replace(&mut account.status, AccountStatus::Active);
     if let AccountStatus::Frozen { until: Some(until) } = before {
         state.timers.remove(&Timer::new(until, TimerKind::Thaw(id)));
@@ -138,7 +138,7 @@ pub(crate) fn thaw_due(state: &mut State, timer: Timer, id: AccountId) {
 
 /// Reactivates a frozen account and notifies the subscriber.
 fn reactivate(state: &mut State, id: AccountId) {
-    let account = state.accounts.by_id.get_mut(&id).expect("a frozen account is kept");
+    let account = state.accounts.by_id.get_mut(&id).expect("a frozen account exists");
     let (msisdn, kind) = (account.msisdn, account.kind);
     account.status = AccountStatus::Active;
     state.accounts.office_freezes.remove(&id);

@@ -228,7 +228,7 @@ impl Account {
         if crate::base::mutant::Mutant::LimitOutsideApply.is_planted() {
             return;
         }
-        assert!(self.used <= self.daily_limit, "broken invariant: more is used than the day's limit");
+        assert!(self.used <= self.daily_limit, "broken invariant: daily usage exceeds the daily limit");
     }
 }
 

@@ -103,7 +103,7 @@ fn step(account: &mut Account, movement: &Movement, today: BusinessDay) -> Money
         Step::Debit(Counts::Today) | Step::Hold(Counts::Today) => account.count_use(amount, today),
         // A reversal restores the daily limit; a refund is a new transaction and does not.
         Step::Reverse(Some(day)) | Step::ReleaseHeld(Some(day)) if day == today && account.used_day == today => {
-            assert!(account.used >= amount, "broken invariant: the day's use is less than what is reversed");
+            assert!(account.used >= amount, "broken invariant: daily usage is less than the reversed amount");
             account.used -= amount;
         }
         _ => {}

@@ -105,7 +105,7 @@ impl Buffered {
 }
 
 pub(crate) fn feed<B: Bytes, T: Serialize + ?Sized>(bytes: &mut B, value: &T) {
-    value.serialize(Feed(bytes)).expect("feeding a digest can only fail on values that MPSS does not have");
+    value.serialize(Feed(bytes)).expect("all state types can be digested");
 }
 
 /// A sink for serialized bytes.

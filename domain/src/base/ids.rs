@@ -463,7 +463,7 @@ given_names! {
     /// Tracking number of a parcel; issued by the carrier.
     TrackingNumber "a tracking number has 1 to 32 printable ASCII characters without spaces";
     /// Number of an order, a reversal or a refund; issued by the UPP.
-    UppNumber "a number of the UPP has 1 to 32 printable ASCII characters without spaces";
+    UppNumber "a UPP number has 1 to 32 printable ASCII characters without spaces";
     /// Id of a key that an SP signs with; unique within the SP.
     SpKeyId "a key id has 1 to 32 printable ASCII characters without spaces";
     /// Name of a counterparty's file layout.
@@ -517,7 +517,7 @@ issued_ids! {
     /// An SP's application for admission; issued by the province that received it.
     SpApplicationId 'L' "an SP application id looks like L20260101120000000-44-00001";
     /// An approval request (maker-checker).
-    ActId 'M' "an act id looks like M20260101120000000-44-00001";
+    ActId 'M' "an approval id looks like M20260101120000000-44-00001";
     /// A binding of a bank card to a number; issued by the number's home province.
     BindingId 'B' "a binding id looks like B20260101120000000-44-00001";
     /// A call to an external system; issued by the home province.
@@ -525,7 +525,7 @@ issued_ids! {
     /// An award of an SP; issued by the province that serves it.
     AwardId 'W' "an award id looks like W20260101120000000-44-00001";
     /// A binding request (绑卡申请); issued by the home province.
-    BindingRequestId 'Q' "a wish id looks like Q20260101120000000-44-00001";
+    BindingRequestId 'Q' "a binding request id looks like Q20260101120000000-44-00001";
     /// A product; issued by the province where it is uploaded and sold.
     ProductId 'G' "a product id looks like G20260101120000000-44-00001";
     /// A reconciliation run for one counterparty and one day.

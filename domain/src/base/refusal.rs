@@ -99,7 +99,7 @@ refusals! {
     DuplicateRequest = 1001 "duplicate_request" never "请求号已被使用"
         "This request id was used before with other content.";
     /// The id is older than the retention period, so a duplicate cannot be detected.
-    RequestTooOld = 1002 "request_too_old" never "请求已过期" "The request is too old to be told from a repetition.";
+    RequestTooOld = 1002 "request_too_old" never "请求已过期" "The request is too old to be checked for duplicates.";
 
     /// No range of the number plan contains the number.
     UnknownNumber = 2001 "unknown_number" missing "号码不存在" "The number is not in the number plan.";
@@ -126,28 +126,28 @@ refusals! {
         "Orders that use the account are still open.";
     /// The requested limit exceeds the maximum for the account's kind and tier.
     LimitAboveCeiling = 3008 "limit_above_ceiling" never "限额超过上限"
-        "The limit is above the ceiling of the account's kind and tier.";
+        "The limit exceeds the maximum for the account's kind and tier.";
     /// The amount exceeds the account's per-payment limit.
     PerPaymentLimitExceeded = 3009 "per_payment_limit_exceeded" never "超过单笔限额"
         "The amount exceeds the account's per-payment limit.";
     /// The amount exceeds the remainder of today's limit.
     DailyLimitExceeded = 3010 "daily_limit_exceeded" retry "超过当日限额"
-        "The amount exceeds what is left of today's limit.";
+        "The amount exceeds the remaining daily limit.";
     /// The available balance is smaller than the amount.
     InsufficientFunds = 3011 "insufficient_funds" retry "余额不足" "The available balance is too low.";
     /// The balance would exceed the maximum for the account's kind and tier.
     BalanceCeilingExceeded = 3012 "balance_ceiling_exceeded" retry "超过余额上限"
-        "The balance would exceed its ceiling.";
+        "The balance would exceed its limit.";
     /// The account is not frozen.
     AccountNotFrozen = 3013 "account_not_frozen" never "账户未冻结" "The account is not frozen.";
     /// The unfreeze date is in the past.
-    ThawDateInPast = 3014 "thaw_date_in_past" never "解冻日期已过" "The unfreeze date lies in the past.";
+    ThawDateInPast = 3014 "thaw_date_in_past" never "解冻日期已过" "The unfreeze date is in the past.";
     /// Accounts of this kind cannot be used for this operation.
     AccountKindUnsupported = 3015 "account_kind_unsupported" never "不支持该账户类型"
         "This kind of account cannot be used here.";
     /// A limit is not positive, or the per-payment limit exceeds the daily limit.
     InvalidLimit = 3016 "invalid_limit" never "限额无效"
-        "The limit is not positive, or the one per payment is above the one per day.";
+        "A limit is not positive, or the per-payment limit exceeds the daily limit.";
     /// The account is frozen already.
     AlreadyFrozen = 3017 "already_frozen" never "账户已处于冻结状态" "The account is frozen already.";
 
@@ -190,9 +190,9 @@ refusals! {
     AlreadyReversed = 6003 "already_reversed" never "已冲正" "The transaction was already reversed.";
     /// The reversal window has closed; a refund is still possible.
     ReversalWindowClosed = 6004 "reversal_window_closed" never "已超过冲正期限"
-        "The reversal window is over; a refund is possible.";
+        "The reversal window has closed; request a refund instead.";
     /// The refunds would exceed the amount paid.
-    RefundExceedsPaid = 6005 "refund_exceeds_paid" never "退款超过可退金额" "More would be refunded than was paid.";
+    RefundExceedsPaid = 6005 "refund_exceeds_paid" never "退款超过可退金额" "The refunds would exceed the amount paid.";
     /// The order's status does not allow this step.
     WrongOrderStatus = 6006 "wrong_order_status" retry "订单状态不允许该操作"
         "The order's status does not allow this step.";
@@ -201,15 +201,15 @@ refusals! {
         "The payment id was used before with other content.";
     /// The amount is not positive or exceeds the maximum for one request.
     AmountOutOfRange = 6008 "amount_out_of_range" never "金额超出范围"
-        "The amount is not positive, or above what one request may move.";
+        "The amount is not positive, or exceeds the maximum for one request.";
     /// The order was partly refunded, so the rest can be refunded but not reversed.
     PartlyRefunded = 6009 "partly_refunded" never "订单已部分退款"
-        "The order was refunded in part; what remains can only be refunded.";
+        "The order was partly refunded; the remainder can only be refunded.";
     /// The price that the buyer saw is not the current price.
     PriceChanged = 6010 "price_changed" retry "价格已变更" "The price has changed.";
     /// The other side did not respond before the timeout; the payment was cancelled.
     Unresolved = 6011 "unresolved" retry "交易超时未完成，已撤销"
-        "The home province did not answer in time; nothing was kept of the payment.";
+        "The home province did not respond in time; the payment was cancelled.";
 
     /// Payer and payee are the same.
     PayerIsPayee = 7001 "payer_is_payee" never "不能向自己转账" "Payer and payee are the same.";
@@ -220,21 +220,21 @@ refusals! {
         "The payee's account cannot take part in transactions now.";
     /// The payee's balance would exceed its maximum.
     PayeeCeilingExceeded = 7004 "payee_ceiling_exceeded" retry "收款账户超过余额上限"
-        "The payee's balance would exceed its ceiling.";
+        "The payee's balance would exceed its limit.";
     /// There is no such transfer.
     TransferNotFound = 7005 "transfer_not_found" missing "转账不存在" "There is no such transfer.";
 
     /// The number plan is not newer than the active one, or its ranges are not ascending.
     PlanNotNewer = 9001 "plan_not_newer" never "号段表版本未更新"
-        "The number plan offered is not newer than the one in force.";
+        "The number plan is not newer than the active one.";
     /// The policy is not newer than the active one, or is inconsistent.
     PolicyNotNewer = 9002 "policy_not_newer" never "策略版本未更新"
-        "The policy offered is not newer than the one in force, or contradicts itself.";
+        "The policy is not newer than the active one, or is inconsistent.";
 
     // The log and snapshots encode a refusal by its position: add new ones at the end.
 
     /// The command needs a state version that is not active yet, or the log entry is full.
-    NotYet = 10001 "not_yet" retry "系统升级中，请稍后重试" "A newer program is being installed; ask again.";
+    NotYet = 10001 "not_yet" retry "系统升级中，请稍后重试" "An upgrade is in progress; try again later.";
     /// The bank, ISMP or UPP is unreachable; no request was sent.
     RailUnavailable = 10002 "rail_unavailable" retry "支付渠道暂不可用，请稍后重试"
         "The system that holds the account's money (bank, ISMP or UPP) is unreachable; no request was sent.";
@@ -249,7 +249,7 @@ refusals! {
     BindingNotFound = 10006 "binding_not_found" missing "没有待确认的银行卡绑定"
         "No card is waiting to be bound to this number.";
     /// The code does not match the one sent by SMS; the attempt was counted.
-    WrongCode = 10007 "wrong_code" never "验证码错误" "The code does not match the one in the text message.";
+    WrongCode = 10007 "wrong_code" never "验证码错误" "The code does not match the one in the SMS.";
 
     /// The SP's award number was used before with other content.
     AwardMismatch = 10101 "award_mismatch" never "派奖内容不一致"
@@ -274,7 +274,7 @@ refusals! {
     NotFromVault = 10201 "not_from_vault" never "不是库存卡类商品" "The product is not sold from a vault of cards.";
     /// The batch is empty or exceeds the maximum size of one request.
     BatchSize = 10202 "batch_size" never "批次为空或超过上限"
-        "The batch is empty, or holds more cards than one request may bring.";
+        "The batch is empty, or exceeds the maximum number of cards per request.";
     /// The batch was loaded before with other content.
     BatchMismatch = 10203 "batch_mismatch" never "批次号已被使用" "The batch was loaded before with other content.";
     /// Only the buyer of an order may see its cards.
@@ -335,7 +335,7 @@ refusals! {
         "There is no order of the UPP with this number.";
     /// The UPP's order was declined, so there is nothing to confirm or refund.
     UppOrderNotPaid = 10503 "upp_order_not_paid" never "统一支付平台订单未支付"
-        "The UPP's order was declined; there is nothing to confirm or to give back.";
+        "The UPP's order was declined; there is nothing to confirm or refund.";
     /// The UPP's refund number was used before with another amount.
     UppRefundMismatch = 10504 "upp_refund_mismatch" never "统一支付平台退款金额不一致"
         "The UPP's refund number was used before with another amount.";
@@ -346,10 +346,10 @@ refusals! {
     /// The order or product involves no shipping.
     NotShippedGoods = 10552 "not_shipped_goods" never "该商品无需寄送" "This product is not shipped.";
     /// The order has not been shipped yet.
-    NotShipped = 10553 "not_shipped" retry "商品尚未发货" "The goods have not been shipped yet.";
+    NotShipped = 10553 "not_shipped" retry "商品尚未发货" "The order has not been shipped yet.";
     /// The order was shipped, so it can be refunded but not reversed.
     AlreadyShipped = 10554 "already_shipped" never "商品已发货，请申请退款"
-        "The goods have been shipped; the order can only be refunded.";
+        "The order has been shipped and can only be refunded.";
 
     /// The draw is closed to bets.
     DrawClosed = 10571 "draw_closed" never "本期投注已截止" "The draw is closed; no more bets are accepted.";
@@ -360,16 +360,16 @@ refusals! {
 
     /// The binding was refused, has expired or was revoked.
     BindingEnded = 10601 "binding_ended" never "银行卡绑定已结束"
-        "The binding was refused, has expired or was ended.";
+        "The binding was refused, has expired or was removed.";
     /// There is no binding request with this id and number.
     BindingRequestNotFound = 10611 "wish_not_found" missing "绑卡申请不存在"
         "There is no card-binding request with this id and number.";
     /// The bank has not yet responded to an earlier binding request.
     BindingRequestWaits = 10612 "wish_waits" retry "绑卡申请处理中，请等待银行答复"
-        "The bank has not answered the card-binding request yet.";
+        "The bank has not responded to the card-binding request yet.";
     /// The binding request was already decided or has expired.
     BindingRequestOver = 10613 "wish_over" never "绑卡申请已结束"
-        "The card-binding request was already answered, or has expired.";
+        "The card-binding request was already decided, or has expired.";
 
     /// The payment code is unknown; the attempt was counted.
     PaymentCodeUnknown = 10621 "payment_code_unknown" never "付费码错误"
@@ -380,10 +380,10 @@ refusals! {
     PaymentCodeExpired = 10623 "payment_code_expired" never "付费码已过期" "The payment code has expired.";
     /// The amount exceeds the payment code's limit.
     AmountAboveCode = 10624 "amount_above_code" never "超过付费码金额上限"
-        "The amount exceeds what the payment code allows.";
+        "The amount exceeds the payment code's limit.";
     /// The subscriber has the maximum number of unused payment codes.
     PaymentCodesOpen = 10625 "payment_codes_open" retry "未使用的付费码过多，请稍后再试"
-        "Too many payment codes are open; no more are issued now.";
+        "Too many payment codes are open; use one or wait until one expires.";
     /// Too many unknown payment codes were presented today; locked until the given log time.
     PaymentCodesLocked(LogTime) = 10626 "payment_codes_locked" retry "付费码错误次数过多，已锁定"
         "Too many invalid payment codes were presented today.";
@@ -403,11 +403,11 @@ refusals! {
     /// The SP has, or had, another key with this id.
     SpKeyExists = 10703 "sp_key_exists" never "密钥标识已被使用" "The SP has, or had, another key with this id.";
     /// The SP has the maximum number of keys.
-    SpKeysFull = 10704 "sp_keys_full" retry "密钥数量超过上限" "The SP has reached the largest number of keys.";
+    SpKeysFull = 10704 "sp_keys_full" retry "密钥数量超过上限" "The SP has the maximum number of keys.";
     /// The SP has no such key.
     SpKeyNotFound = 10705 "sp_key_not_found" missing "密钥不存在" "The SP has no such key.";
     /// The key has expired or was revoked.
-    SpKeyEnded = 10706 "sp_key_ended" never "密钥已失效" "The key has ended.";
+    SpKeyEnded = 10706 "sp_key_ended" never "密钥已失效" "The key has expired or was revoked.";
     /// The number has exceeded the rate limit for inbound SMS.
     TooManyWords = 10741 "too_many_words" retry "短信指令过于频繁，请稍后再试"
         "Too many different messages came from this number in a short time.";
@@ -419,7 +419,7 @@ refusals! {
         "The price exceeds the limit of the SP's risk grade.";
     /// The changes to national products do not continue from the last change applied here.
     GoodsChangesOutOfOrder = 10763 "goods_changes_out_of_order" never "全国商品变更不连续"
-        "The changes to national products do not follow what is known here.";
+        "The changes to national products do not continue from the last imported change.";
     /// The business licence is missing, or a kind of document is given twice.
     DocumentsIncomplete = 10764 "documents_incomplete" never "商户资质材料不完整"
         "The business licence is missing, or a kind of document is given twice.";
@@ -450,7 +450,7 @@ refusals! {
 
     /// Part of the balance was not paid in as cash, so it cannot be paid out in cash.
     BalanceNotCash = 10801 "balance_not_cash" never "余额中有非现金充值的款项，不能提取现金，请先用于消费"
-        "Part of the balance did not come in as cash and cannot be paid out in cash; spend it first.";
+        "Part of the balance was not paid in as cash and cannot be paid out in cash; spend it first.";
     /// The product has no such draw, or its bets were pruned.
     DrawUnknown = 10802 "draw_unknown" missing "期次不存在" "There is no such draw of this product.";
     /// The draw was cancelled by its SP.
@@ -464,37 +464,37 @@ refusals! {
         "The merchant has more orders than it can deliver in time. Try again shortly.";
 
     /// The caller has no role with this permission.
-    NotPermitted = 11001 "not_permitted" never "无权执行此操作" "The caller has no role for this act.";
+    NotPermitted = 11001 "not_permitted" never "无权执行此操作" "The caller has no role with this permission.";
     /// The checker is the same user as the maker, even if the credentials differ.
     DecidedByMaker = 11002 "decided_by_maker" never "发起人不能复核自己的操作" "The maker of a request cannot be its checker.";
     /// The approval request does not exist or is more than a week old.
-    ActNotFound = 11003 "act_not_found" missing "复核事项不存在" "There is no such act.";
+    ActNotFound = 11003 "act_not_found" missing "复核事项不存在" "There is no such approval request.";
     /// The approval request was already approved or rejected.
-    ActDecided = 11004 "act_decided" never "该事项已复核" "The act has been decided.";
+    ActDecided = 11004 "act_decided" never "该事项已复核" "The approval request was already decided.";
     /// The approval request was not decided within a day and has expired.
-    ActLapsed = 11005 "act_lapsed" never "该事项已过期，请重新发起" "The act has lapsed; ask for it again.";
+    ActLapsed = 11005 "act_lapsed" never "该事项已过期，请重新发起" "The approval request has expired; submit it again.";
     /// The maker was suspended or has lost the required role.
-    MakerLostRight = 11006 "maker_lost_right" never "发起人已无此权限" "The maker no longer has the right to this act.";
+    MakerLostRight = 11006 "maker_lost_right" never "发起人已无此权限" "The maker no longer has the required permission.";
     /// Conflict of interest: the operation concerns the caller's own number or permissions.
-    OwnAffair = 11007 "own_affair" never "涉及本人的事项须回避" "Staff cannot act on their own number or their own rights.";
+    OwnAffair = 11007 "own_affair" never "涉及本人的事项须回避" "Staff cannot change or approve anything that concerns their own number or permissions.";
     /// No staff user of this province has this name.
-    PersonNotFound = 11008 "person_not_found" missing "人员不存在" "There is no such person.";
+    PersonNotFound = 11008 "person_not_found" missing "人员不存在" "There is no such staff user.";
     /// The token or channel does not exist or was revoked.
     TokenNotFound = 11009 "token_not_found" missing "令牌不存在" "There is no such token or channel.";
     /// A staff user or token already has this name.
-    NameTaken = 11010 "name_taken" never "名称已被使用" "The name is taken.";
+    NameTaken = 11010 "name_taken" never "名称已被使用" "The name is already in use.";
     /// The combination of roles violates the separation of duties.
-    RolesConflict = 11011 "roles_conflict" never "角色组合不符合职责分离要求" "These roles cannot be held together or here; sp_id goes with the role sp alone.";
+    RolesConflict = 11011 "roles_conflict" never "角色组合不符合职责分离要求" "These roles cannot be combined or are not available here; sp_id is only for the role sp.";
     /// The invitation is not this user's open invitation.
     InvitationUnknown = 11012 "invitation_unknown" never "邀请链接无效或已过期" "The invitation is wrong, used or expired.";
     /// Sign-in failed. The cause is recorded only in the audit log.
     SignInRefused = 11013 "sign_in_refused" never "用户名、密码或动态码错误；连续错误5次将锁定15分钟" "Wrong name, password or code. Five wrong attempts lock a name for 15 minutes.";
     /// The first step of a user recovery was recorded; it must be repeated on a second node.
-    SecondNodeNeeded = 11014 "second_node_needed" never "请在10分钟内于另一节点再次执行" "Noted. Ask for the same on another node within ten minutes.";
+    SecondNodeNeeded = 11014 "second_node_needed" never "请在10分钟内于另一节点再次执行" "Recorded. Repeat the request on another node within ten minutes.";
     /// The user already has 200 pending approval requests or 32 tokens.
-    TooManyOfOnePerson = 11015 "too_many_of_one_person" retry "本人的待复核事项或令牌过多" "This person has too many waiting acts or tokens.";
+    TooManyOfOnePerson = 11015 "too_many_of_one_person" retry "本人的待复核事项或令牌过多" "This user has too many pending approval requests or tokens.";
     /// The agent's cash top-up limit for the business day would be exceeded.
-    AgentCeilingExceeded = 11016 "agent_ceiling_exceeded" retry "超过代理点当日现金充值限额" "The agent's daily ceiling for cash would be exceeded.";
+    AgentCeilingExceeded = 11016 "agent_ceiling_exceeded" retry "超过代理点当日现金充值限额" "The agent's daily cash limit would be exceeded.";
     /// The province's audit log does not extend the one that the witness has recorded.
     AnotherHistory = 11017 "another_history" never "审计日志与已见证的记录不一致" "The audit log does not extend the one witnessed here.";
 
@@ -503,13 +503,13 @@ refusals! {
         "There is no agreement with this counterparty.";
     /// The agreement's version is not higher than the previous one.
     AgreementNotNewer = 11102 "agreement_not_newer" never "协议版本未更新"
-        "The agreement's version is not above the last one.";
+        "The agreement's version is not higher than the previous one.";
     /// The file is incomplete or does not match its layout; nothing was imported.
     FileIncomplete = 11103 "file_incomplete" never "对账文件不完整"
-        "The file is not whole, or not in its layout.";
+        "The file is incomplete or does not match its layout.";
     /// The file is for another day or counterparty, or the counterparty has no files.
     FileNotThisOne = 11104 "file_not_this_one" never "对账文件日期或对方不符"
-        "The file is of another day or counterparty.";
+        "The file is for another day or counterparty.";
     /// The layout is neither built in nor defined through the API.
     LayoutUnknown = 11105 "layout_unknown" never "文件格式未定义"
         "There is no such layout.";
@@ -521,28 +521,28 @@ refusals! {
         "There is no such difference.";
     /// The difference is already resolved, awaits approval, or was changed by a corrected file.
     DifferenceOver = 11108 "difference_over" never "差错已处理"
-        "The difference is decided, waits for a second person, or was changed by a corrected file.";
+        "The difference is already resolved, awaits approval, or was changed by a corrected file.";
     /// The difference's class, amount or call status rules out this resolution.
     WayNotPossible = 11109 "way_not_possible" never "该差错不能这样处理"
-        "This difference cannot be decided this way.";
+        "This resolution is not allowed for this difference.";
     /// The adjustment is not pending (for a decision) or not posted (for a reversal).
     AdjustmentOver = 11110 "adjustment_over" never "调账状态不允许该操作"
         "The adjustment's status does not allow this.";
     /// The adjustment was already paid out by a refund call or a settlement.
     AdjustmentPaidOut = 11111 "adjustment_paid_out" never "款项已出，不能撤销调账"
-        "The money has left; the adjustment cannot be reversed.";
+        "The money was paid out; the adjustment cannot be reversed.";
     /// The day has not been cut yet, or is no longer kept.
     DayOpen = 11112 "day_open" retry "该日尚未日切"
         "The day is not cut yet.";
     /// A fee plan cannot take effect before tomorrow, because a day is never repriced.
     PlanInPast = 11113 "plan_in_past" never "费率不得追溯生效"
-        "A fee plan counts from tomorrow at the earliest.";
+        "A fee plan cannot take effect before tomorrow.";
     /// The fee plan is inconsistent, for example with two rules for one product or shares that do not add up.
     PlanUnsound = 11114 "plan_unsound" never "费率规则自相矛盾"
-        "The rules or shares of the fee plan contradict themselves.";
+        "The rules or shares of the fee plan are inconsistent.";
     /// The period overlaps an existing settlement.
     PeriodSettled = 11115 "period_settled" never "该周期已结算"
-        "These days are settled, or in a settlement that waits for approval.";
+        "These days are already settled, or in a settlement that awaits approval.";
     /// The period has no clearing entries and no payable carry-over.
     NothingToSettle = 11116 "nothing_to_settle" retry "没有可结算的金额"
         "There is nothing to settle or to pay.";
@@ -554,7 +554,7 @@ refusals! {
         "There is no such CDR file.";
     /// The receipt's hash, counts or record numbers do not match the CDR file.
     ReceiptMismatch = 11119 "receipt_mismatch" never "回执与话单文件不符"
-        "The receipt does not fit the CDR file, or its day is certified with another receipt.";
+        "The receipt does not match the CDR file, or its day is certified with another receipt.";
     /// The adjustment does not exist, or was pruned 120 days after it became final.
     AdjustmentNotFound = 11120 "adjustment_not_found" missing "调账单不存在"
         "There is no such adjustment.";
@@ -563,13 +563,13 @@ refusals! {
         "There is no such settlement or payout file.";
     /// A value of the agreement, policy or layout is out of range. The API's validation names the field.
     TermsUnsound = 11122 "terms_unsound" never "协议或策略的取值超出范围"
-        "A value of the agreement, policy or layout is out of its range.";
+        "A value of the agreement, policy or layout is out of range.";
     /// Days must be netted and certified in order.
     DayOutOfOrder = 11123 "day_out_of_order" retry "须按日期顺序轧账"
         "An earlier day, or an earlier step of this one, is not done yet.";
     /// The national platform's positions differ from this province's clearing entries, so nothing is posted.
     PositionsDiffer = 11124 "positions_differ" never "省际头寸与本省流水不符"
-        "The positions are not those of this province's lines.";
+        "The positions do not match this province's clearing entries.";
     /// A payout file needs the holder, bank and number of the account that pays.
     CustodyAccountMissing = 11125 "custody_account_missing" never "未设置备付金账户，请先在账务策略中填写 custody_account"
         "Set name, bank and number of custody_account in the accounting policy, then create the payout file again.";

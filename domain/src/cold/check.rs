@@ -9,20 +9,20 @@ use crate::state::State;
 pub(crate) fn check_cold(state: &State) -> Result<(), String> {
     let cold = &state.cold;
     if let Some(order) = state.orders().find(|order| is_cold(state, order.id.bits())) {
-        return Err(format!("{} is in memory and taken for cold", order.id));
+        return Err(format!("{} is in memory but classified as evicted", order.id));
     }
     let mut theirs = state.payments().filter(|payment| payment.id.province() != Some(state.province));
     if let Some(payment) = theirs.find(|payment| is_cold(state, payment.id.bits())) {
-        return Err(format!("{} is in memory and taken for cold", payment.id));
+        return Err(format!("{} is in memory but classified as evicted", payment.id));
     }
     if cold.kept.len() != cold.reviews.len()
         || cold.kept.iter().any(|(key, due)| cold.reviews.get(&(*due, *key)).is_none())
     {
-        return Err("a key is kept in memory and never reviewed".to_owned());
+        return Err("a resident key has no review time".to_owned());
     }
     if cold.answers.is_consistent() {
         Ok(())
     } else {
-        Err("an answer in memory is not found by its request".to_owned())
+        Err("a reply in memory is not indexed by its request id".to_owned())
     }
 }

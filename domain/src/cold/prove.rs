@@ -24,7 +24,7 @@ pub trait ColdJournal {
 
 /// The error returned when the journal lacks, or does not yet have, rows that the state has evicted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("rows that have left memory are not in this replica's journal")]
+#[error("evicted rows are missing from this replica's journal")]
 pub struct NotOnDisk;
 
 /// First number of a late record in a stream. Lower numbers of a payment's stream hold its debit signature.

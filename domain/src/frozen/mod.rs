@@ -102,11 +102,11 @@ fn wire_tags_equal_the_golden_file() {
         assert_eq!(
             same.map(String::as_str),
             Some(*line),
-            "\n{} is written differently now: logs and snapshots would be read wrongly. New variants stand at the end \
-             of their enum, new rows with a new state version",
+            "\n{} is encoded differently now, so existing logs and snapshots would be misread. Add variants at the end \
+             of their enum, and new rows with a new state version",
             key(line)
         );
     }
     let missing: Vec<_> = now.iter().filter(|line| !frozen.contains(&line.as_str())).cloned().collect();
-    assert!(missing.is_empty(), "new; add at the end of domain/src/frozen/places.txt:\n{}", missing.join("\n"));
+    assert!(missing.is_empty(), "new entries; append them to domain/src/frozen/places.txt:\n{}", missing.join("\n"));
 }

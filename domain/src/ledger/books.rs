@@ -74,7 +74,7 @@ impl Books {
         assert!(self.all.debit == self.all.credit, "broken invariant: debits and credits differ: {:?}", self.all);
         assert!(
             self.wallets.credit - self.wallets.debit == self.wallets_hold,
-            "broken invariant: wallets hold {} fen and the books say {:?}",
+            "broken invariant: wallets hold {} fen and the ledger has {:?}",
             self.wallets_hold,
             self.wallets
         );

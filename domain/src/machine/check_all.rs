@@ -55,7 +55,7 @@ fn check_books(state: &State) -> Result<(), String> {
         .map(|(_, account)| i128::from(account.available.as_fen()) + i128::from(account.held.as_fen()))
         .sum();
     ensure(hold == state.books.wallets_hold(), || {
-        format!("wallets hold {hold} fen, the books say {}", state.books.wallets_hold())
+        format!("wallets hold {hold} fen, the ledger has {}", state.books.wallets_hold())
     })?;
     // Trade alone never makes an SP a debtor, because refunds and reversals cannot exceed sales.
     for (id, _) in state.sps.by_id.iter() {
@@ -81,7 +81,7 @@ fn check_orders(state: &State, open: &mut OpenOrders) -> Result<(), String> {
         };
         if let Some(kind) = waits {
             ensure(state.timers.get(&Timer::new(order.waits_until, kind)).is_some(), || {
-                format!("{id} is {:?} and nothing ends it", order.status)
+                format!("{id} is {:?} and has no timer", order.status)
             })?;
         }
         let effect = state.outbox.effects.get(&order.waits_for).map(|row| &row.effect);
@@ -122,7 +122,7 @@ fn check_orders(state: &State, open: &mut OpenOrders) -> Result<(), String> {
         let holds_open = matches!(order.status, OrderStatus::Delivering | OrderStatus::Paying | OrderStatus::Reserved);
         if here && holds_open {
             let account = state.orders.payments.get(&order.payment).and_then(|payment| payment.account);
-            *open.entry(account.ok_or_else(|| format!("{id} was paid from nowhere"))?).or_default() += 1;
+            *open.entry(account.ok_or_else(|| format!("{id} was paid without an account"))?).or_default() += 1;
         }
     }
     Ok(())
@@ -132,7 +132,8 @@ fn check_payments(state: &State) -> Result<(), String> {
     let mut held = BTreeMap::<AccountId, Money>::new();
     for (id, payment) in state.orders.payments.iter() {
         if payment.status == PaymentStatus::Reserved && state.rail_payment(*id).is_none() {
-            *held.entry(payment.account.ok_or_else(|| format!("{id} is held nowhere"))?).or_default() += payment.amount;
+            *held.entry(payment.account.ok_or_else(|| format!("{id} is held without an account"))?).or_default() +=
+                payment.amount;
         }
         let refunds: Money = payment.refunds.iter().map(|(_, amount)| *amount).sum();
         ensure(refunds == payment.refunded && refunds <= payment.amount, || {
@@ -182,11 +183,11 @@ fn check_calls(state: &State) -> Result<(), String> {
         let forwarded = matches!(waits, Some(Effect::Call { call, .. }) if *call == id);
         let moves = !call.phase.is_final() && call.phase != Phase::Queued && call.rail != RailName::Custody;
         ensure(moves == forwarded, || format!("{id} is {:?} and waits for {waits:?}", call.phase))?;
-        ensure(call.asked <= call.rail.profile().asks_max, || format!("{id} was asked about {} times", call.asked))?;
+        ensure(call.asked <= call.rail.profile().asks_max, || format!("{id} was queried {} times", call.asked))?;
         if !call.phase.is_final() {
             *open.entry(call.account).or_default() += 1;
         }
-        ensure(state.calls_about(call.subject).any(|other| other.id == id), || format!("{id} is nobody's call"))?;
+        ensure(state.calls_about(call.subject).any(|other| other.id == id), || format!("{id} belongs to no subject"))?;
         match (call.step, call.phase) {
             // Nothing is posted for a recharge card before it is used.
             _ if call.rail == RailName::Recharge => {}
@@ -209,12 +210,12 @@ fn check_calls(state: &State) -> Result<(), String> {
         }
         let asked = state.calls_of(*id).any(|call| call.step.is_asked() && !call.phase.is_final());
         ensure(asked == (payment.status == PaymentStatus::Pending), || {
-            format!("{id} is {:?} and somebody is asked: {asked}", payment.status)
+            format!("{id} is {:?} and has a pending effect: {asked}", payment.status)
         })?;
         // A queued call starts when the previous call finishes.
         let queued = state.calls_of(*id).any(|call| call.phase == Phase::Queued);
         let moving = state.calls_of(*id).filter(|call| !call.phase.is_final() && call.phase != Phase::Queued).count();
-        ensure(moving <= 1 && (!queued || moving == 1), || format!("{id} has {moving} calls under way"))?;
+        ensure(moving <= 1 && (!queued || moving == 1), || format!("{id} has {moving} calls in flight"))?;
     }
     for (id, binding) in state.rails.bindings.iter() {
         let timer = state.timers.get(&Timer::new(binding.until, TimerKind::BindingLapses(*id))).is_some();
@@ -226,7 +227,7 @@ fn check_calls(state: &State) -> Result<(), String> {
             let turnover = state.books.turnover(account);
             let balance = turnover.debit - turnover.credit;
             let rows = expected.get(&account).copied().unwrap_or_default();
-            ensure(balance == rows, || format!("{account} is {balance} fen in the books and {rows} by its rows"))?;
+            ensure(balance == rows, || format!("{account} is {balance} fen in the ledger and {rows} in its rows"))?;
         }
     }
     for (id, link) in state.rails.links.iter() {
@@ -251,7 +252,7 @@ fn check_awards(state: &State) -> Result<(), String> {
         let forwarded = matches!(effect, Some(Effect::CreditAward { award, .. }) if *award == id);
         let crediting = award.status == AwardStatus::Crediting;
         ensure(crediting == forwarded, || format!("{id} is {:?} and waits for {effect:?}", award.status))?;
-        ensure(award.status.is_final() == award.final_at.is_some(), || format!("{id} has no end"))?;
+        ensure(award.status.is_final() == award.final_at.is_some(), || format!("{id} has no deadline"))?;
         let of_bet = state.award_of(award.order).map(|award| award.id);
         ensure(award.status.stands() == (of_bet == Some(id)), || {
             format!("{id} is {:?} and its bet has {of_bet:?}", award.status)
@@ -267,7 +268,7 @@ fn check_awards(state: &State) -> Result<(), String> {
         }
     }
     ensure(owed(LedgerAccount::AwardsPending) == pending, || {
-        format!("awards of {pending} fen are under way, the books say {}", owed(LedgerAccount::AwardsPending))
+        format!("awards of {pending} fen are in flight, the ledger has {}", owed(LedgerAccount::AwardsPending))
     })?;
     let mut waiting = 0;
     for prize in state.prizes() {
@@ -275,18 +276,18 @@ fn check_awards(state: &State) -> Result<(), String> {
         let listed = state.lottery.awards.waiting.get(&(prize.msisdn, prize.id)).is_some();
         let timer = state.timers.get(&Timer::new(prize.next_at, TimerKind::PrizeDue(prize.id))).is_some();
         ensure(waits == listed && waits == timer, || {
-            format!("{} is {:?} and never looked at", prize.id, prize.status)
+            format!("{} is {:?} and has no retry timer", prize.id, prize.status)
         })?;
         let open = state.calls_about(Subject::Award(prize.id)).any(|call| !call.phase.is_final());
         ensure(open == matches!(prize.status, PrizeStatus::Paying(_)), || {
-            format!("{} is {:?} and somebody is told: {open}", prize.id, prize.status)
+            format!("{} is {:?} and has an open call: {open}", prize.id, prize.status)
         })?;
         if waits {
             waiting += fen(prize.amount);
         }
     }
     ensure(owed(LedgerAccount::AwardsWaiting) == waiting, || {
-        format!("prizes of {waiting} fen wait, the books say {}", owed(LedgerAccount::AwardsWaiting))
+        format!("prizes of {waiting} fen wait, the ledger has {}", owed(LedgerAccount::AwardsWaiting))
     })?;
     for (id, _) in state.sps.by_id.iter() {
         let pool = owed(LedgerAccount::PrizePool(*id));
@@ -298,15 +299,15 @@ fn check_awards(state: &State) -> Result<(), String> {
 fn check_accounts(state: &State, open: &OpenOrders) -> Result<(), String> {
     for (id, account) in state.accounts.by_id.iter() {
         ensure(!account.available.is_negative() && !account.held.is_negative(), || format!("{id} is below zero"))?;
-        ensure(!account.used.is_negative(), || format!("{id} has used less than nothing"))?;
+        ensure(!account.used.is_negative(), || format!("{id} has negative daily usage"))?;
         let counted = open.get(id).copied().unwrap_or_default();
         ensure(account.open_orders == counted, || {
             format!("{id} counts {} open orders, there are {counted}", account.open_orders)
         })?;
-        ensure(state.accounts.subscribers.get(&account.msisdn).is_some(), || format!("{id} belongs to nobody"))?;
+        ensure(state.accounts.subscribers.get(&account.msisdn).is_some(), || format!("{id} belongs to no subscriber"))?;
         if let AccountStatus::Frozen { until: Some(until) } = account.status {
             ensure(state.timers.get(&Timer::new(until, TimerKind::Thaw(*id))).is_some(), || {
-                format!("{id} never thaws")
+                format!("{id} has no unfreeze timer")
             })?;
         }
     }

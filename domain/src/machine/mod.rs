@@ -44,7 +44,7 @@ impl State {
         assert!(index > self.index, "log entry {index} comes after {}", self.index);
         assert!(batch.commands.len() <= BATCH_COMMANDS_MAX, "a log entry holds {} commands", batch.commands.len());
         if let Some(to) = batch.raises_to() {
-            assert!(to <= StateVersion::NEWEST, "log entry {index} asks for state version {to}");
+            assert!(to <= StateVersion::NEWEST, "log entry {index} requires state version {to}");
         }
         let is_first = self.now == LogTime(0);
         self.index = index;

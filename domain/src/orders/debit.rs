@@ -45,7 +45,7 @@ pub(crate) fn pay_here(state: &mut State, order: &mut Order, payer: Payer, reser
         (true, _) => {}
         (false, true) => orders::paid::order_reserved(state, order),
         (false, false) => {
-            let deadline_ms = state.terms_of(order).expect("a product that was sold is kept").delivery_deadline_ms;
+            let deadline_ms = state.terms_of(order).expect("a product that was sold is retained").delivery_deadline_ms;
             order.booked = true;
             orders::paid::order_paid(state, order, deadline_ms);
         }

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 #[cfg(feature = "mutants")]
-#[expect(clippy::disallowed_types, reason = "that is the fault")]
+#[expect(clippy::disallowed_types, reason = "this is the mutant's bug")]
 fn in_map_order(answers: &[(OrderId, bool)]) -> Vec<(OrderId, bool)> {
     answers.iter().copied().collect::<std::collections::HashMap<_, _>>().into_iter().collect()
 }

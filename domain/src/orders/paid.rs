@@ -28,7 +28,7 @@ pub(crate) fn delivered(state: &mut State, order: &mut Order) {
     orders::progress::end_wait(state, order);
     orders::progress::order_event(state, order, OrderEvent::Delivered);
     if order.home == state.province {
-        let payment = state.orders.payments.get(&order.payment).expect("a payment is kept with its order");
+        let payment = state.orders.payments.get(&order.payment).expect("a payment is retained with its order");
         let account = payment.account.expect("a captured payment has an account");
         let (payment, amount) = (payment.id, order.amount);
         let account = state.accounts.by_id.get_mut(&account).expect("accounts are never removed");
@@ -88,7 +88,7 @@ pub(crate) fn book_payment(state: &mut State, order: &mut Order) {
         order.booked = true;
     }
     accounting::order_booked(state, order);
-    let product = state.product(order.product.id).expect("a product that was sold is kept");
+    let product = state.product(order.product.id).expect("a product that was sold is retained");
     let terms = &product.versions[order.product.version as usize - 1];
     let deadline_ms = terms.delivery_deadline_ms;
     order_paid(state, order, deadline_ms);

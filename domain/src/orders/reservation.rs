@@ -66,7 +66,7 @@ pub(crate) fn charge_reservation(
     // All checks have passed; nothing below may fail.
     orders::progress::change_order(state, id, |state, order| {
         orders::progress::end_wait(state, order);
-        let terms = state.terms_of(order).expect("a product that was sold is kept");
+        let terms = state.terms_of(order).expect("a product that was sold is retained");
         let (price, deadline_ms) = (terms.price, terms.delivery_deadline_ms);
         order.quantity = quantity;
         order.amount = price.checked_mul(quantity).expect("less than was reserved");

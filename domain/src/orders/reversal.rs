@@ -175,7 +175,7 @@ pub(crate) fn payment_overdue(state: &mut State, id: OrderId) {
 }
 
 fn overdue(state: &mut State, id: OrderId, waiting: &[OrderStatus], reason: ReversalReason) {
-    let order = state.order(id).expect("an order that waits is kept");
+    let order = state.order(id).expect("a waiting order is retained");
     assert!(waiting.contains(&order.status), "an order that is {:?} has no timer for {waiting:?}", order.status);
     begin_reversal(state, id, reason);
 }
@@ -205,7 +205,7 @@ pub(crate) fn undo_payment(
         give_up::undo_outside(state, id, reversal, open_orders);
         return;
     }
-    let payment = state.orders.payments.get_mut(&id).expect("a payment is kept with its order");
+    let payment = state.orders.payments.get_mut(&id).expect("a payment is retained with its order");
     if payment.status == PaymentStatus::Reserved {
         payment_calls::release_held(state, id, reversal, against, open_orders);
         return;

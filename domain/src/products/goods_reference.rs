@@ -21,7 +21,7 @@ pub(crate) fn check_references(state: &State) -> Result<(), String> {
     for ((sp, reference), id) in state.products.references.rows.iter() {
         let owner = state.product(*id).map(|product| product.versions[0].sp);
         if owner != Some(*sp) || !seen.insert(*id) {
-            return Err(format!("{reference} of {sp} stands for {id}, which is {owner:?}'s"));
+            return Err(format!("{reference} of {sp} maps to {id}, which is {owner:?}'s"));
         }
     }
     Ok(())

@@ -19,13 +19,13 @@ macro_rules! subject_rows {
         }
 
         fn note_call(state: &mut State, subject: Subject, call: CallId) {
-            match subject { $($subject => state.$($table).+.get_mut(&$id).expect("a subject is kept").calls.push(call),)* }
+            match subject { $($subject => state.$($table).+.get_mut(&$id).expect("the subject is retained").calls.push(call),)* }
         }
 
         /// Returns the subscriber and account that a subject's next call applies to.
         fn owner(state: &State, subject: Subject) -> (Msisdn, AccountId) {
             fn of<I>(state: &State, id: I, owner: impl Fn(&State, I) -> Option<(Msisdn, AccountId)>) -> (Msisdn, AccountId) {
-                owner(state, id).expect("a call is about a subject that is kept")
+                owner(state, id).expect("the subject of a call is retained")
             }
             match subject { $($subject => of(state, $id, $owner),)* }
         }

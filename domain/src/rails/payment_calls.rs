@@ -206,7 +206,7 @@ pub(crate) fn uncount(state: &mut State, account: AccountId, day: crate::base::t
     let today = state.now.business_day();
     let account = state.accounts.by_id.get_mut(&account).expect("an account is never removed");
     if day == today && account.used_day == today {
-        assert!(account.used >= amount, "broken invariant: the day's use is less than what is given back");
+        assert!(account.used >= amount, "broken invariant: daily usage is less than the returned amount");
         account.used -= amount;
     }
 }

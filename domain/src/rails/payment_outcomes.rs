@@ -155,7 +155,7 @@ fn payment_made(state: &mut State, id: PaymentId, status: PaymentStatus, debit: 
                 return;
             }
             order.booked = true;
-            let deadline_ms = state.terms_of(order).expect("a product that was sold is kept").delivery_deadline_ms;
+            let deadline_ms = state.terms_of(order).expect("a product that was sold is retained").delivery_deadline_ms;
             orders::paid::order_paid(state, order, deadline_ms);
         });
     }

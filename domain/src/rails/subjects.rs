@@ -50,5 +50,5 @@ subjects! {
 
 /// Handler of `End::GivenUp` for subjects that make no authorizations.
 fn never_given_up<I>(_: &mut State, _: I, call: &Call) {
-    unreachable!("only a hold or a debit is given up: {call:?}")
+    unreachable!("only a hold or a debit can be abandoned: {call:?}")
 }

@@ -90,7 +90,7 @@ impl SmsAnswer {
             Self::WeakPassword => "This payment password is too easily guessed: choose another one.".into(),
             Self::PasswordsDiffer => "The two new passwords are not the same: send it again.".into(),
             Self::HomeElsewhere(home) => {
-                format!("This number is at home in province {home}: send it to that province's service number.")
+                format!("This number belongs to province {home}: send it to that province's service number.")
             }
             Self::Accounts(accounts) if accounts.is_empty() => {
                 format!("You have no account yet. To open one, send: {}.", Keyword::Open.usage().en)
@@ -100,8 +100,8 @@ impl SmsAnswer {
                 let moves = moves.iter().map(|(at, amount)| format!("{} {} yuan", time_en(*at), signed(*amount)));
                 join_list("", moves.chain([format!("available: {balance} yuan")]), "; ", ".")
             }
-            Self::CodeNeeded(keyword) => format!("Please send it with the code of the text: {}.", keyword.usage().en),
-            Self::Confirmed(Keyword::No) => "You have declined the payment: nothing was taken.".into(),
+            Self::CodeNeeded(keyword) => format!("Please send it with the code from the SMS: {}.", keyword.usage().en),
+            Self::Confirmed(Keyword::No) => "You have declined the payment: nothing was charged.".into(),
             Self::Confirmed(_) => "You have confirmed the payment.".into(),
             Self::DoneBefore(keyword) => format!(
                 "The same message ({}) was accepted a moment ago and was not carried out again. To repeat it, send it again in two minutes.",

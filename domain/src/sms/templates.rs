@@ -163,18 +163,18 @@ impl SmsText {
                 format!("Your {} is closed. The balance of {paid_out} yuan was paid out in cash.", kind_en(*kind))
             }
             Self::AccountChanged { kind, password, limits: (per_payment, daily) } => {
-                let password = if *password { " The payment password is new." } else { "" };
+                let password = if *password { " The payment password was changed." } else { "" };
                 let kind = kind_en(*kind);
                 format!(
                     "Your {kind} was changed.{password} Limits: {per_payment} yuan per payment, {daily} yuan per day."
                 )
             }
             Self::AccountFrozen { kind, until: None } => {
-                format!("Your {} is frozen: it can not pay. Money that comes back still arrives.", kind_en(*kind))
+                format!("Your {} is frozen: it cannot pay. Refunds are still credited.", kind_en(*kind))
             }
             Self::AccountFrozen { kind, until: Some(until) } => {
                 let (kind, until) = (kind_en(*kind), time_en(*until));
-                format!("Your {kind} is frozen until {until}: it can not pay. Money that comes back still arrives.")
+                format!("Your {kind} is frozen until {until}: it cannot pay. Refunds are still credited.")
             }
             Self::AccountThawed { kind } => format!("Your {} is no longer frozen.", kind_en(*kind)),
             Self::PasswordLocked { until } => {
@@ -189,7 +189,7 @@ impl SmsText {
                 format!("You paid {amount} yuan for {title}. Available: {balance} yuan. Order {order}.")
             }
             Self::Reversed { order, amount, balance } => {
-                format!("Order {order} was reversed: {amount} yuan came back. Available: {balance} yuan.")
+                format!("Order {order} was reversed: {amount} yuan was returned. Available: {balance} yuan.")
             }
             Self::Refunded { order, amount, balance } => {
                 format!("Order {order}: {amount} yuan was refunded. Available: {balance} yuan.")
@@ -204,7 +204,7 @@ impl SmsText {
             }
             Self::TransferReturned { transfer, amount, balance } => {
                 format!(
-                    "Transfer {transfer} could not be credited: {amount} yuan came back. Available: {balance} yuan."
+                    "Transfer {transfer} could not be credited: {amount} yuan was returned. Available: {balance} yuan."
                 )
             }
             Self::PaidOutside { order, title, amount, kind } => {
@@ -213,13 +213,13 @@ impl SmsText {
             }
             Self::ConfirmBinding { last_four, code, until } => {
                 format!(
-                    "The bank card ending in {last_four} asks to be bound to this number. Code {code:06}, valid until {}. Tell nobody unless it was you.",
+                    "The bank card ending in {last_four} is to be bound to this number. Code {code:06}, valid until {}. If this was not you, do not share it.",
                     time_en(*until)
                 )
             }
             Self::HoldGivenUp { order, amount, kind } => {
                 let kind = kind_en(*kind);
-                format!("Order {order} was cancelled: the {amount} yuan set aside on your {kind} are free again.")
+                format!("Order {order} was cancelled: the {amount} yuan held on your {kind} was released.")
             }
             Self::ReversedOutside { order, amount, kind } => {
                 format!("Order {order} was reversed: {amount} yuan went back to your {}.", kind_en(*kind))
@@ -236,7 +236,7 @@ impl SmsText {
             }
             Self::AwardWaits { order, amount } => {
                 format!(
-                    "You have won! {amount} yuan after tax for order {order} wait for you: open an account, or have yours thawed."
+                    "You have won! {amount} yuan after tax for order {order} is waiting: open an account, or unfreeze yours."
                 )
             }
             Self::Approved(order, by) => {
@@ -244,7 +244,7 @@ impl SmsText {
             }
             Self::AwardTooLarge { order, amount } => {
                 format!(
-                    "You have won! {amount} yuan after tax for order {order} wait for you: your balance would exceed its ceiling. Spend some of it, or have your identity verified for a higher one. If the prize alone exceeds it, call customer service."
+                    "You have won! {amount} yuan after tax for order {order} is waiting: your balance would exceed its limit. Spend some of it, or have your identity verified for a higher one. If the prize alone exceeds it, call customer service."
                 )
             }
             Self::RechargedByCard { amount, balance } => {
@@ -258,18 +258,16 @@ impl SmsText {
             }
             Self::Shipped { order, carrier, tracking } => {
                 let carrier = name_en(carrier);
-                format!(
-                    "The goods of order {order} are on their way: {carrier}, {tracking}. Please confirm when they are there."
-                )
+                format!("Order {order} has been shipped: {carrier}, {tracking}. Please confirm receipt.")
             }
             Self::CardChanged { last_four } => format!(
-                "The card of your bank account was changed: it uses the card ending in {last_four} now. If this was not asked for by you, call your bank now."
+                "The card of your bank account was changed: it uses the card ending in {last_four} now. If you did not request this, call your bank now."
             ),
             Self::BindingRequestRefused { last_four, why } => {
-                format!("Your bank does not bind the card ending in {last_four}: {}.", why.text_en())
+                format!("Your bank declined to bind the card ending in {last_four}: {}.", why.text_en())
             }
             Self::BindingRequestLapsed { last_four } => format!(
-                "Your bank did not answer within 24 hours whether it binds the card ending in {last_four}. You may ask again."
+                "Your bank did not respond within 24 hours to the request to bind the card ending in {last_four}. You may try again."
             ),
             Self::ToppedUpByBank { amount, balance } => {
                 format!("{amount} yuan topped up from your bank card. Available: {balance} yuan.")
@@ -278,7 +276,7 @@ impl SmsText {
                 format!("{amount} yuan was charged in error and went back to your {}.", kind_en(*kind))
             }
             Self::Corrected { amount, balance } if amount.is_negative() => {
-                format!("A correction took back {} yuan. Balance {balance} yuan.", -*amount)
+                format!("A correction deducted {} yuan. Balance {balance} yuan.", -*amount)
             }
             Self::Corrected { amount, balance } => format!(
                 "Your bank declined a refund of {amount} yuan, so it is in your stored value. Balance {balance} yuan."
@@ -292,12 +290,12 @@ impl SmsText {
                 let until = time_en(*until);
                 format!(
                     "{merchant} asks you to {pay} {amount} yuan for {title}. Reply Y{code:06} to agree, N{code:06} to \
-                     refuse, by {until}. Tell nobody the code."
+                     refuse, by {until}. Never share the code."
                 )
             }
             Self::PartTaken { order, taken, freed, kind } => {
                 format!(
-                    "Order {order}: {taken} yuan was taken, the other {freed} yuan on your {} is free.",
+                    "Order {order}: {taken} yuan was charged, the other {freed} yuan on your {} was released.",
                     kind_en(*kind)
                 )
             }

@@ -73,27 +73,27 @@ const EVERY_ROLE: [Role; 9] = Role::ALL;
 
 acts! {
     HealthRead "health.read" [] => [] [Nobody] "健康检查" "Probe health";
-    DocsRead "docs.read" [] => [] [Nobody] "查看接口文档" "Read the API's documents and public keys";
+    DocsRead "docs.read" [] => [] [Nobody] "查看接口文档" "Read the API documentation and public keys";
     CatalogueRead "catalogue.read" [] => [] [Nobody] "查看商品目录" "Read catalogue, bills, draws and number plan";
     AccountUse "account.use" [] => [] [Nobody] "凭支付密码或验证码交易" "Use an account, by payment password or code";
     TicketCheck "ticket.check" [] => [] [Nobody] "验票" "Check a ticket, by its code";
     AccountOpen "account.open" [] => [] [Subscriber, Channel] "开户" "Open an account";
-    CashTopUp "account.top_up_cash" [] => [] [Agent] "现金充值" "Top up in cash, within the day's ceiling";
+    CashTopUp "account.top_up_cash" [] => [] [Agent] "现金充值" "Top up in cash, within the daily limit";
     OwnUse "own.use" [] => [] [Subscriber] "查看本人卡密与票券" "Read own PINs, tickets and bank balance; confirm receipt; link a card";
-    PartnerCall "partner.call" [] => [] [Partner] "合作方调用" "Call as SP, bank, UPP, SMS centre or voice gateway";
+    PartnerCall "partner.call" [] => [] [Partner] "合作方调用" "Call as SP, bank, UPP, SMSC or voice gateway";
 
-    SubscriberLook "subscriber.look" [Service1, Service2, Finance, Auditor] => [] [Subscriber] "查询用户" "Look at a subscriber";
+    SubscriberLook "subscriber.look" [Service1, Service2, Finance, Auditor] => [] [Subscriber] "查询用户" "Read a subscriber";
     SubscriberTier "subscriber.tier" [Service1, Service2] => [] [] "登记实名等级" "Record a real-name tier";
-    OrderLook "order.look" [Service1, Service2, Finance, Auditor, Sp] => [] [Subscriber] "查询订单" "Look at an order";
+    OrderLook "order.look" [Service1, Service2, Finance, Auditor, Sp] => [] [Subscriber] "查询订单" "Read an order";
     OrderReverse "order.reverse" [Service1, Service2] => [Service2] [] "冲正" "Reverse an order";
     OrderRefund "order.refund" [Service1, Service2] => [Service2] [] "退款" "Refund an order";
-    OrderSettleDelivery "order.settle_delivery" [Service2] => [Operator] [] "代商户确认发货" "Record delivery for a silent SP";
+    OrderSettleDelivery "order.settle_delivery" [Service2] => [Operator] [] "代商户确认发货" "Record delivery for an unresponsive SP";
     OwnOrder "order.serve" [Sp] => [] [] "商户处理订单" "Deliver, ship, reverse or refund an SP's own order";
 
     GoodsLook "goods.look" [Operator, National, Security, Reviewer, Service1, Service2, Finance, Auditor] => [] [] "查看商户与商品" "List SPs and products";
-    SpLook "sp.look" EVERY_ROLE => [] [] "查看商户详情" "Look at an SP, its keys, a product, its stock";
+    SpLook "sp.look" EVERY_ROLE => [] [] "查看商户详情" "Read an SP, its keys, a product, its stock";
     ProductUpload "product.upload" [Reviewer, Sp] => [] [] "上传商品" "Upload or change a product";
-    ProductReview "product.review" [Reviewer] => [] [] "审核商品" "Review somebody else's upload";
+    ProductReview "product.review" [Reviewer] => [] [] "审核商品" "Review another user's upload";
     ProductPublish "product.publish" [Reviewer, Sp] => [] [] "上架商品" "Publish a product";
     ProductWithdraw "product.withdraw" [Reviewer, Sp] => [] [] "下架商品" "Withdraw a product";
     ProductDelete "product.delete" [Reviewer, Sp] => [] [] "删除商品" "Delete a product";
@@ -101,17 +101,17 @@ acts! {
     DrawCancel "draw.cancel" [Reviewer, Sp] => [Finance] [] "取消期次并退款" "Cancel a draw and return its bets";
     CardsLoad "cards.load" [Reviewer, Sp] => [] [] "导入卡密" "Load PIN cards";
 
-    ApplicationLook "sp_application.look" [Operator, Reviewer, Finance, Auditor] => [] [] "查看入网申请" "Look at applications of SPs";
+    ApplicationLook "sp_application.look" [Operator, Reviewer, Finance, Auditor] => [] [] "查看入网申请" "Read SP applications";
     SpEnter "sp.enter" [Reviewer, Operator] => [] [] "录入入网申请" "Enter an SP's application";
-    SpAdmit "sp.admit" [Reviewer] => [] [] "审核入网申请" "Decide an application that somebody else entered";
+    SpAdmit "sp.admit" [Reviewer] => [] [] "审核入网申请" "Decide an application that another user entered";
     SpAdd "sp.add" [Reviewer, Operator] => [Reviewer] [] "直接新增商户" "Add an SP without an application";
     SpDocument "sp.document" [Reviewer, Operator] => [Reviewer] [] "更新商户证照" "Renew an SP's document";
     SpSuspend "sp.suspend" [Reviewer, Operator, Service2] => [] [] "暂停商户" "Suspend an SP";
     SpResume "sp.resume" [Reviewer] => [Operator] [] "恢复商户" "Resume an SP";
     SpKeySet "sp_key.set" [Sp, Reviewer] => [Security] [] "设置商户密钥" "Set an SP's key";
-    SpKeyEnd "sp_key.end" [Sp, Reviewer, Security] => [] [] "停用商户密钥" "End an SP's key";
+    SpKeyEnd "sp_key.end" [Sp, Reviewer, Security] => [] [] "停用商户密钥" "Revoke an SP's key";
 
-    AwardLook "award.look" [Finance, Auditor, Sp] => [] [] "查看派奖与奖池" "Look at an award or a prize pool";
+    AwardLook "award.look" [Finance, Auditor, Sp] => [] [] "查看派奖与奖池" "Read an award or a prize pool";
     PoolIn "prize_pool.in" [Finance] => [] [] "奖池注资" "Fund a prize pool";
     PoolOut "prize_pool.out" [Finance] => [Finance] [] "奖池提款" "Withdraw from a prize pool";
     AwardAsk "award.ask" [Finance, Sp] => [Finance] [] "申请派奖" "Award a prize (approval from a threshold)";
@@ -120,41 +120,41 @@ acts! {
 
     PlanInstall "number_plan.install" [Operator, National] => [Operator, National] [] "更新号段表" "Install a number plan";
     NumberPort "number.port" [Operator, National] => [Operator, National] [] "携号转网" "Port a number";
-    GroupLook "group.look" [Operator, National, Auditor] => [] [Replica] "查看集群" "Look at the group";
+    GroupLook "group.look" [Operator, National, Auditor] => [] [Replica] "查看集群" "Read the group's status";
     MetricsRead "metrics.read" [Operator, National, Auditor] => [] [] "读取监控指标" "Read metrics";
     LeaderTransfer "leader.transfer" [Operator] => [] [Replica] "切换主节点" "Transfer leadership";
     GroupChange "group.change" [Operator] => [Operator, Security] [Replica] "变更集群成员" "Change the group's members";
-    CaInstall "ca.install" [] => [] [Replica] "更新省级证书" "Put the root's answer, or a new CA, in force at a node";
-    SecretRotate "secret.rotate" [] => [] [Replica] "轮换密钥" "Seal the vault anew, with the key in use";
+    CaInstall "ca.install" [] => [] [Replica] "更新省级证书" "Install a certificate chain or a new CA at a node";
+    SecretRotate "secret.rotate" [] => [] [Replica] "轮换密钥" "Re-encrypt the vault with the active key";
 
     SignIn "person.sign_in" [] => [] [Nobody] "登录" "Sign in, or enrol by invitation";
     SignOut "person.sign_out" EVERY_ROLE => [] [] "退出登录" "Sign out everywhere";
-    PeopleLook "people.look" [Security, Operator, Auditor] => [] [] "查看人员与令牌" "List people, tokens and channels";
-    PersonAdd "person.add" [Security] => [Security] [] "新增人员" "Add a person";
-    PersonRole "person.role" [Security] => [Security] [] "变更角色" "Set a person's roles";
-    PersonFactor "person.factor" [Security] => [Security] [] "重置登录凭据" "Invite a person anew, also a suspended one";
-    PersonSuspend "person.suspend" [Security, Operator] => [] [] "停用人员" "Suspend a person";
-    PersonRecover "person.recover" [] => [] [Replica] "紧急恢复登录" "Invite the first two people; from two nodes, anybody anew";
-    TokenMake "token.make" EVERY_ROLE => [] [] "创建令牌" "Make a token with roles of one's own";
-    TokenEnd "token.end" [Security, Operator] => [] [] "吊销令牌" "End a token";
+    PeopleLook "people.look" [Security, Operator, Auditor] => [] [] "查看人员与令牌" "List users, tokens and channels";
+    PersonAdd "person.add" [Security] => [Security] [] "新增人员" "Add a user";
+    PersonRole "person.role" [Security] => [Security] [] "变更角色" "Set a user's roles";
+    PersonFactor "person.factor" [Security] => [Security] [] "重置登录凭据" "Reinvite a user, even a suspended one";
+    PersonSuspend "person.suspend" [Security, Operator] => [] [] "停用人员" "Suspend a user";
+    PersonRecover "person.recover" [] => [] [Replica] "紧急恢复登录" "Invite the first two users; from two nodes, reinvite any user";
+    TokenMake "token.make" EVERY_ROLE => [] [] "创建令牌" "Create a token with one's own roles";
+    TokenEnd "token.end" [Security, Operator] => [] [] "吊销令牌" "Revoke a token";
     ChannelSet "channel.set" [Operator] => [Security] [] "设置渠道" "Set a channel, with a new token";
-    ChannelEnd "channel.end" [Security, Operator] => [] [] "停用渠道" "End a channel";
-    ActLook "act.look" EVERY_ROLE => [] [] "查看复核事项" "Look at acts one has asked for or may approve";
+    ChannelEnd "channel.end" [Security, Operator] => [] [] "停用渠道" "Revoke a channel";
+    ActLook "act.look" EVERY_ROLE => [] [] "查看复核事项" "Read approval requests that one has made or may approve";
     ActDecide "act.decide" EVERY_ROLE => [] [] "复核" "Approve or reject by this table; withdraw one's own";
     AuditRead "audit.read" [Auditor] => [] [] "查看审计日志" "Read the audit log";
-    WitnessAnew "audit.witness_anew" [Security] => [Security] [] "重新见证他省审计日志" "Witness the audit log of a restored province anew";
+    WitnessAnew "audit.witness_anew" [Security] => [Security] [] "重新见证他省审计日志" "Reset the witnessed audit log of a restored province";
     AuditExport "audit.export" [Auditor] => [] [] "导出审计日志" "Read the audit log's checkpoints";
 
     AccountingRead "accounting.read" [Operator, Finance, Auditor] => [] [] "查看对账与结算" "Read runs, differences, suspense, terms, settlements and reports";
     DayRead "day.read" [Operator, National, Finance, Auditor] => [] [] "查看轧账" "Read days, certificates, positions and custody";
     CdrRead "cdr.read" [Finance, Auditor] => [] [] "读取话单" "List and fetch CDR files";
-    CdrClose "cdr.close" [Finance] => [] [] "截断话单文件" "End the open CDR file now";
-    CdrReceipt "cdr.receipt" [Finance] => [] [] "提交话单回执" "Give billing's receipt for a CDR file";
+    CdrClose "cdr.close" [Finance] => [] [] "截断话单文件" "Close the open CDR file now";
+    CdrReceipt "cdr.receipt" [Finance] => [] [] "提交话单回执" "Submit billing's receipt for a CDR file";
     ReconUpload "recon.upload" [Finance, Sp] => [] [] "上传对账文件" "Upload a counterparty's file";
     ReconAdjust "recon.adjust" [Finance] => [Finance] [] "差错处理" "Resolve differences or reverse an adjustment (approval from a threshold)";
     AgreementMake "agreement.make" [Operator, Finance] => [Finance] [] "修改协议与费率" "Change an agreement, a fee plan, a layout, a payout account or the accounting policy";
     SettlementMake "settlement.make" [Finance] => [Finance] [] "生成结算单" "Create a settlement (approval from a threshold)";
-    PayoutRelease "payout.release" [Finance] => [] [] "出款" "Instruct payouts, read their file with its account numbers, record the bank's word";
+    PayoutRelease "payout.release" [Finance] => [] [] "出款" "Instruct payouts, read their file with its account numbers, record the bank's result";
     SpOwn "sp.own" [Sp] => [] [] "查看本商户结算" "Read an SP's own statements and settlements";
 }
 

@@ -93,7 +93,7 @@ pub(crate) fn sign_in(state: &mut State, command: &SignIn) -> Result<Outcome, Re
 /// Consumes the second factor. Returns its description, or the cause of the failure.
 fn consume_factor(person: &mut Person, command: &SignIn) -> Result<&'static str, &'static str> {
     if person.suspended || person.sessions_from != command.judged_at {
-        return Err("no factors in force");
+        return Err("not enrolled");
     }
     match command.verdict {
         SignInVerdict::Company => Ok("company account"),
@@ -108,7 +108,7 @@ fn consume_factor(person: &mut Person, command: &SignIn) -> Result<&'static str,
             Ok("one-time code")
         }
         SignInVerdict::Recovery(digest) => {
-            let factors = person.factors.as_mut().ok_or("no factors in force")?;
+            let factors = person.factors.as_mut().ok_or("not enrolled")?;
             let index = factors.recovery_codes.iter().position(|code| *code == digest).ok_or("wrong code")?;
             factors.recovery_codes.remove(index);
             Ok("recovery code")

@@ -51,7 +51,7 @@ impl Entry {
 
     /// Appends a record, linked to its account's `previous` record, and returns its position.
     pub(crate) fn record(&mut self, previous: Option<RecordPosition>, body: JournalBody) -> RecordPosition {
-        let offset = u16::try_from(self.journal.len()).expect("commands and records of an entry are bounded");
+        let offset = u16::try_from(self.journal.len()).expect("the commands and records of an entry are limited");
         let position = RecordPosition::new(self.index, offset);
         self.journal.push(JournalRecord { position, at: self.at, previous, body });
         position

@@ -284,7 +284,7 @@ impl Fixture {
             .awards()
             .filter(|award| award.status == mpss_domain::fulfilment::lottery::awards::AwardStatus::Accepted)
         {
-            let order = state.order(award.order).expect("kept");
+            let order = state.order(award.order).expect("retained");
             prop_assert_eq!(order.status, OrderStatus::Delivered, "a bet is either awarded or undone");
             *owed.entry(award.msisdn).or_default() += award.net();
         }
@@ -293,7 +293,7 @@ impl Fixture {
         for prize in state.prizes() {
             *has.entry(prize.msisdn).or_default() += prize.amount;
             if let PrizeStatus::Paid(account) = prize.status
-                && state.account(account).expect("kept").kind == AccountKind::StoredValue
+                && state.account(account).expect("retained").kind == AccountKind::StoredValue
             {
                 *to_wallet.entry(prize.msisdn).or_default() += prize.amount;
             }
@@ -310,7 +310,7 @@ impl Fixture {
                 })
                 .sum();
             let account = state.subscriber(winner(at)).expect("opened").accounts[1].expect("opened");
-            let wallet = state.account(account).expect("kept").available;
+            let wallet = state.account(account).expect("retained").available;
             let won = to_wallet.get(&winner(at)).copied().unwrap_or_default();
             prop_assert_eq!(wallet, Money::yuan(100) - spent + won, "the wallet of winner {}", at);
         }

@@ -184,7 +184,7 @@ impl Race {
     fn drive(&mut self, call: CallId) {
         self.replica.ask(Verb::BeginCalls(command::BeginCalls { calls: vec![call] }));
         // The leader may crash after marking the call as sent, before it sends the request.
-        let call = self.replica.state.call(call).expect("it is kept").clone();
+        let call = self.replica.state.call(call).expect("it is retained").clone();
         if call.phase != Phase::Sent || self.draw.percent(5) {
             return;
         }
@@ -279,14 +279,14 @@ impl Race {
     fn assert_limits(&self) {
         let state = &self.replica.state;
         let mut used = BTreeMap::<(Msisdn, BusinessDay), Money>::new();
-        let owner = |id| state.account(id).expect("kept").msisdn;
+        let owner = |id| state.account(id).expect("retained").msisdn;
         let mut coming = BTreeMap::<AccountId, Money>::new();
         for row in state.bank_top_ups().filter(|row| !matches!(row.status, BankTopUpStatus::Refused(_))) {
             *used.entry((owner(row.bank), row.day)).or_default() += row.amount;
             assert!(row.amount <= PER_PAYMENT);
             if !row.status.is_final() {
                 *coming.entry(row.account).or_default() += row.amount;
-                for account in [row.account, row.bank].map(|id| state.account(id).expect("kept")) {
+                for account in [row.account, row.bank].map(|id| state.account(id).expect("retained")) {
                     assert_ne!(account.status, AccountStatus::Closed, "closed over an open top-up: {row:?}");
                 }
             }
@@ -294,11 +294,11 @@ impl Race {
         // The daily limit applies to the subscriber, across all bank accounts opened that day.
         for ((owner, day), sum) in used {
             assert!(sum <= DAILY, "{sum} of {owner} on {day:?}");
-            let account = state.select_account(owner, AccountSelector::Kind(AccountKind::Bank)).expect("kept");
+            let account = state.select_account(owner, AccountSelector::Kind(AccountKind::Bank)).expect("retained");
             assert!(account.used_day != day || account.used == sum, "{owner} counts {}, not {sum}", account.used);
         }
         for (account, _) in &self.accounts {
-            let there = state.account(*account).expect("kept").available;
+            let there = state.account(*account).expect("retained").available;
             let sum = there + coming.get(account).copied().unwrap_or_default();
             assert!(sum <= CEILING, "{sum} is or comes into {account}");
         }
@@ -323,12 +323,12 @@ impl Race {
                     in_doubt += 1;
                 }
                 BankTopUpStatus::Credited => {
-                    assert_eq!(taken, Some(&row.amount), "{} is credited, and the bank has not taken it", row.id);
+                    assert_eq!(taken, Some(&row.amount), "{} is credited, and the bank has not debited it", row.id);
                     credited += 1;
                 }
                 BankTopUpStatus::Refused(_) if undone == Some(Phase::Abandoned) => in_doubt += 1,
                 BankTopUpStatus::Refused(_) => {
-                    assert_eq!(taken, None, "the bank has taken {}, and it is not credited", row.id);
+                    assert_eq!(taken, None, "the bank has debited {}, and it is not credited", row.id);
                     // If the release was abandoned, the hold expires at the bank.
                     let released = self.by_step(row.id, CallStep::Release).map(|call| call.phase);
                     let held = self.bank.held.contains_key(&row.calls[0]);
@@ -408,7 +408,7 @@ fn bank_top_up_appears_on_both_statements() {
         world.open_outside(msisdn(44, 1), Tier::Basic, card(pre_freeze));
         let amount = Money::yuan(50);
         let top_up = TopUpByBank { account, amount, verdict: RIGHT };
-        let Outcome::TopUpTaken(id) = world.ask(Verb::TopUpByBank(Box::new(top_up))) else { panic!("not taken") };
+        let Outcome::TopUpTaken(id) = world.ask(Verb::TopUpByBank(Box::new(top_up))) else { panic!("not debited") };
         let mut lines = Vec::new();
         let open = |world: &World| world.state.calls().find(|call| !call.phase.is_final()).map(|call| call.id);
         while let Some(call) = open(&world) {
@@ -424,12 +424,12 @@ fn bank_top_up_appears_on_both_statements() {
                 }));
             }
         }
-        let row = world.state.bank_top_up(id).expect("kept");
+        let row = world.state.bank_top_up(id).expect("retained");
         assert_eq!((row.status, row.balance), (BankTopUpStatus::Credited, amount));
         let entries: Vec<_> = lines.iter().map(|(_, line)| (line.account, line.amount, line.balance)).collect();
         assert_eq!(entries, [(row.account, amount, amount), (row.bank, -amount, Money::ZERO)]);
         for (position, line) in lines {
-            assert_eq!(world.state.account(line.account).expect("kept").last_record, Some(position));
+            assert_eq!(world.state.account(line.account).expect("retained").last_record, Some(position));
         }
     }
 }

@@ -20,7 +20,7 @@ fn sp_at_triple_load_delivers_every_accepted_order() {
     let product = world.publish(sp, Scope::Local, Money::fen(1));
     let terms = Terms {
         sp,
-        title: "goods".into(),
+        title: "product".into(),
         application: Application::PayPerUse,
         scope: Scope::Local,
         price: Money::fen(1),

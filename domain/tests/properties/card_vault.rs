@@ -161,7 +161,7 @@ impl Fixture {
 
     /// Changes the product's scope, since local and roaming subscribers never see the same product.
     fn sell_to(&mut self, scope: Scope) {
-        let mut terms = self.world.state.product(self.product).expect("kept").terms().clone();
+        let mut terms = self.world.state.product(self.product).expect("retained").terms().clone();
         if terms.scope != scope {
             terms.scope = scope;
             let product = self.product;
@@ -303,8 +303,8 @@ impl Fixture {
         match sale.who {
             0 | 1 => return,
             2 => {
-                let payment = self.world.state.order(order).expect("kept").payment;
-                let hold = self.world.state.calls_of(payment).next().expect("the rail was asked").id;
+                let payment = self.world.state.order(order).expect("retained").payment;
+                let hold = self.world.state.calls_of(payment).next().expect("the rail was called").id;
                 self.world.ask(Verb::BeginCalls(command::BeginCalls { calls: vec![hold] }));
                 let answer = if paid {
                     Answer::Approved { reference: String::new() }
@@ -440,11 +440,11 @@ impl Fixture {
                 .map(|card| card.number.to_string().parse().expect("a number"))
                 .collect();
             assert_eq!(numbers, sale.cards, "the cards of {sale:?}");
-            let order = state.order(*id).expect("kept");
+            let order = state.order(*id).expect("retained");
             // The charge must equal the value of the order's cards.
             let worth = sale.cards.len() as i64 * PRICE.as_fen();
             if sale.who < 3 {
-                let payment = state.payment(order.payment).expect("kept");
+                let payment = state.payment(order.payment).expect("retained");
                 let charged = match payment.status {
                     PaymentStatus::Captured | PaymentStatus::PartlyRefunded => {
                         (payment.amount - payment.refunded).as_fen()
@@ -464,7 +464,7 @@ impl Fixture {
             assert_eq!(state.account(*wallet).expect("opened").available, Money::fen(90_000 - spent));
         }
         for number in self.seen.keys() {
-            assert!(!self.in_stock.contains(number), "{number} was shown and is for sale");
+            assert!(!self.in_stock.contains(number), "{number} was revealed and is for sale");
         }
         let for_sale = state.cards().filter(|card| card.state == CardState::InStock && card.expires.0 >= self.today());
         let good = self.in_stock.iter().filter(|number| self.loaded[*number] >= self.today());

@@ -103,7 +103,7 @@ impl Fixture {
             scope: Scope::Roaming,
             location: province(51),
             epoch: 0,
-            title: "goods".into(),
+            title: "product".into(),
             verdict: RIGHT,
             kind: command::PaymentKind::Plain,
         })))
@@ -262,7 +262,11 @@ fn cold_order_is_refundable_within_retention_and_readable_after() {
     fixture.later(5 * 365 * DAY_MS);
     assert_eq!((fixture.world.state.cold_counts().late, fixture.world.state.row_counts().orders), (0, 0));
     assert_eq!(fixture.ask(refund(orders[0], 1)).outcome, Outcome::Refused(Refusal::RequestTooOld));
-    let seen =
-        fixture.world.state.clone().with_cold_rows(&[orders[0].into(), orders[1].into()], &fixture.disk).expect("kept");
+    let seen = fixture
+        .world
+        .state
+        .clone()
+        .with_cold_rows(&[orders[0].into(), orders[1].into()], &fixture.disk)
+        .expect("retained");
     assert_eq!([0, 1].map(|index| seen.order(orders[index]).expect("found").refunded.as_fen()), [1, 0]);
 }

@@ -148,7 +148,7 @@ impl Fixture {
 
     /// Returns the confirmation code of a payment.
     fn code_of(&self, payment: PaymentId) -> u32 {
-        self.world.state.confirmation(payment).expect("it was asked").code
+        self.world.state.confirmation(payment).expect("it was requested").code
     }
 
     fn now(&self) -> LogTime {
@@ -174,7 +174,7 @@ impl Fixture {
                 let may = self.may_be_asked(who, pieces);
                 match (self.world.ask(Verb::PlaceOrder(purchase)), may) {
                     (Outcome::Order(order), Ok(())) => {
-                        let payment = self.world.state.order(order).expect("taken").payment;
+                        let payment = self.world.state.order(order).expect("accepted").payment;
                         self.note(who, pieces, reserve, payment, order, true);
                     }
                     (Outcome::Refused(is), Err(must)) => prop_assert_eq!(is, must),

@@ -142,13 +142,13 @@ impl Federation {
         let product = self.products[&serving];
         let quantity = draw.below(65) as u32 + 1;
         let verb = buying(payer, province(home), serving, product, quantity);
-        let Outcome::Order(order) = self.world(serving).ask(verb) else { panic!("the serving side takes it") };
+        let Outcome::Order(order) = self.world(serving).ask(verb) else { panic!("the serving province accepts it") };
         // The serving province sends the payment request immediately.
         self.request_payment(serving, order);
     }
 
     fn request_payment(&mut self, serving: ProvinceId, order: OrderId) {
-        let row = self.worlds[&serving].state.order(order).expect("taken").clone();
+        let row = self.worlds[&serving].state.order(order).expect("accepted").clone();
         let request = PayRequest {
             payment: row.payment,
             order,
@@ -159,7 +159,7 @@ impl Federation {
             location: serving,
             account: STORED_VALUE,
             amount: row.amount,
-            title: "goods".into(),
+            title: "product".into(),
             // Replaced by the home province on arrival.
             verdict: PasswordVerdict { verifier_version: 0, matches: true },
             kind: command::PaymentKind::Plain,
@@ -212,19 +212,19 @@ impl Federation {
                 match row.effect {
                     Effect::ResolvePayment { order, .. } => resolve.push((from, order)),
                     Effect::ReversePayment { order, home } => {
-                        let row = world.state.order(order).expect("kept");
-                        let reversal = row.reversal().expect("asked for").0;
+                        let row = world.state.order(order).expect("retained");
+                        let reversal = row.reversal().expect("requested").0;
                         let verb =
                             Verb::ReversePayment(command::ReversePayment { payment: row.payment, reversal, order });
                         self.net.push((home, Message::Reverse(verb, order)));
                     }
                     Effect::RefundPayment { order, refund, amount, home } => {
-                        let payment = world.state.order(order).expect("kept").payment;
+                        let payment = world.state.order(order).expect("retained").payment;
                         let verb = Verb::RefundPayment(command::RefundPayment { payment, refund, amount });
                         self.net.push((home, Message::Refund(verb, order, refund)));
                     }
                     Effect::CreditTransfer { transfer, payee_home } => {
-                        let row = world.state.transfer(transfer).expect("kept");
+                        let row = world.state.transfer(transfer).expect("retained");
                         let (payer, payee, amount) = (row.payer, row.payee, row.amount);
                         let verb =
                             Verb::CreditTransfer(command::CreditTransfer { transfer, payer, payee, amount, epoch: 0 });
@@ -384,7 +384,7 @@ impl Federation {
         let mut coverage = Coverage::default();
         for world in self.worlds.values() {
             for id in world.orders.clone() {
-                let order = world.state.order(id).expect("kept");
+                let order = world.state.order(id).expect("retained");
                 let home = &self.worlds[&order.home];
                 let payment = home.state.payment(order.payment);
                 let status = payment.map(|payment| payment.status);
@@ -406,7 +406,7 @@ impl Federation {
                 coverage.refunds += usize::from(order.refunded.is_positive());
             }
             for effect in world.transfers.clone() {
-                match world.state.transfer(effect).expect("kept").status {
+                match world.state.transfer(effect).expect("retained").status {
                     TransferStatus::Crediting => panic!("{effect} is still in flight"),
                     TransferStatus::Completed => coverage.completed += 1,
                     TransferStatus::Returned(_) => coverage.returned += 1,

@@ -78,7 +78,7 @@ fn ticket_checked_twice_is_detected() {
 }
 
 #[test]
-#[should_panic(expected = "given back: ")]
+#[should_panic(expected = "returned: ")]
 fn reversal_of_used_ticket_is_detected() {
     tickets::play_with(Mutant::UsedTicketGivenBack);
 }
@@ -102,13 +102,13 @@ fn upp_order_paid_twice_is_detected() {
 }
 
 #[test]
-#[should_panic(expected = "was reversed, and is answered for as")]
+#[should_panic(expected = "was reversed, but the response is")]
 fn upp_payment_after_reversal_is_detected() {
     crate::properties::upp::play_with(Mutant::LateUppPaymentRevives);
 }
 
 #[test]
-#[should_panic(expected = "and for its end the UPP waits")]
+#[should_panic(expected = "and its notification status is")]
 fn missing_upp_notification_is_detected() {
     crate::properties::upp::play_with(Mutant::UppNotTold);
 }
@@ -126,7 +126,7 @@ fn unrestored_bill_usage_is_detected() {
 }
 
 #[test]
-#[should_panic(expected = "is asked for: true")]
+#[should_panic(expected = "is requested: true")]
 fn bank_top_up_credited_before_response_is_detected() {
     crate::properties::bank_top_ups::play_with(Mutant::BankTopUpCreditedUnanswered);
 }

@@ -124,7 +124,7 @@ impl Fixture {
                 let took = before - self.available(who);
                 match known {
                     Some(first) if first == (code, rides) => {
-                        prop_assert_eq!(&outcome, &self.bought[&(key, code, rides)], "the first answer again");
+                        prop_assert_eq!(&outcome, &self.bought[&(key, code, rides)], "the first response again");
                         prop_assert_eq!(took, Money::ZERO);
                     }
                     Some(_) => {
@@ -152,7 +152,7 @@ impl Fixture {
                     prop_assert_eq!(took, Money::ZERO);
                 } else if let Some((whose, of, amount, answer)) = first {
                     if (whose, of, amount) == (who, code, yuan) {
-                        prop_assert_eq!(outcome, answer, "the first answer again, though the code is used");
+                        prop_assert_eq!(outcome, answer, "the first response again, though the code is used");
                     }
                     prop_assert_eq!(took, Money::ZERO);
                 } else {

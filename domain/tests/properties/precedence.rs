@@ -244,7 +244,7 @@ fn roaming_payment_with_two_faults_returns_earlier_refusal() {
                 location: province(51),
                 account: STORED_VALUE,
                 amount: Money::yuan(1),
-                title: "goods".into(),
+                title: "product".into(),
                 verdict: RIGHT,
                 kind: command::PaymentKind::Plain,
             };

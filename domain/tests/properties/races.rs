@@ -67,9 +67,9 @@ proptest! {
                 prop_assert_eq!(outcome, &Outcome::Refused(Refusal::RefundExceedsPaid));
             }
         }
-        let row = world.state.order(id).expect("kept");
+        let row = world.state.order(id).expect("retained");
         prop_assert_eq!(row.refunded, Money::fen(50_000 - left));
-        prop_assert_eq!(world.state.account(account).expect("kept").available, Money::fen(100_000 - left));
+        prop_assert_eq!(world.state.account(account).expect("retained").available, Money::fen(100_000 - left));
     }
 
     /// 1,000 purchases race for a daily limit of 300.00, with ample funds.
@@ -95,7 +95,7 @@ proptest! {
                 prop_assert_eq!(outcome, &Outcome::Refused(Refusal::DailyLimitExceeded));
             }
         }
-        let row = world.state.account(account).expect("kept");
+        let row = world.state.account(account).expect("retained");
         prop_assert_eq!(row.used, Money::fen(30_000 - left));
         prop_assert_eq!(row.available, Money::fen(200_000 - 30_000 + left));
         prop_assert!(left < 33, "the remaining limit would fit another purchase");

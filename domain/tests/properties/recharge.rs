@@ -198,9 +198,9 @@ impl Race {
         self.replica.ask(Verb::BeginCalls(command::BeginCalls { calls: vec![call] }));
         // The leader may crash after marking the call as sent, before it records the response.
         let dies = self.draw.percent(5);
-        let call = self.replica.state.call(call).expect("it is kept").clone();
+        let call = self.replica.state.call(call).expect("it is retained").clone();
         let Subject::Recharge(top_up) = call.subject else { panic!("{call:?}") };
-        let pin = self.replica.state.recharge(top_up).expect("it is kept").pin.clone();
+        let pin = self.replica.state.recharge(top_up).expect("it is retained").pin.clone();
         let silent = self.silent_until.is_some_and(|until| self.replica.at < until);
         let answer = match (call.phase, self.draw.below(100)) {
             (Phase::Sent | Phase::Asking, 0..20) => None,
@@ -386,7 +386,7 @@ fn parallel_pin_guesses_do_not_exceed_the_limit() {
             .recharges()
             .filter(|row| row.status == RechargeStatus::Refused(Refusal::RechargeCardUnknown));
         let wrong = wrong.count();
-        assert!(wrong <= usize::from(WRONG_PINS_MAX), "seed {seed}: {wrong} guesses were answered");
+        assert!(wrong <= usize::from(WRONG_PINS_MAX), "seed {seed}: {wrong} guesses got a response");
         let more = Verb::TopUpByCard(command::TopUpByCard {
             account: race.accounts[0],
             card: RechargeCard::new(7),

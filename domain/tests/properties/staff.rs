@@ -123,7 +123,7 @@ impl Fixture {
     }
 
     fn refunded(&self) -> Money {
-        self.world.state.order(self.order).expect("it is kept").refunded
+        self.world.state.order(self.order).expect("it is retained").refunded
     }
 
     fn wait(&mut self, ms: u64) {
@@ -131,7 +131,7 @@ impl Fixture {
     }
 
     fn sign_in(&mut self, verdict: SignInVerdict) -> bool {
-        let judged_at = self.world.state.person(name("mei")).expect("a person").sessions_from;
+        let judged_at = self.world.state.person(name("mei")).expect("a user").sessions_from;
         self.apply(Verb::SignIn(Box::new(SignIn { name: name("mei"), address: String::new(), judged_at, verdict })))
             == "done"
     }
@@ -236,7 +236,7 @@ fn token_is_limited_to_its_creator_and_expires_when_unused() {
         ["not_permitted"; 2],
         "the credentials of another user"
     );
-    assert_eq!(fixture.ask("an", Verb::Tick), "not_permitted", "a command without an act");
+    assert_eq!(fixture.ask("an", Verb::Tick), "not_permitted", "a command without a permission");
     fixture.wait(30 * DAY_MS);
     fixture.apply(Verb::NoteActs(NoteActs { used: vec![name("mei-script")], ..NoteActs::default() }));
     fixture.wait(30 * DAY_MS);

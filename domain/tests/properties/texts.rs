@@ -51,17 +51,17 @@ fn texts() -> Vec<(SmsText, &'static str, &'static str)> {
         (
             SmsText::AccountChanged { kind: KIND, password: true, limits },
             "您的虚拟账户已变更：支付密码已修改，单笔限额200.00元，每日限额1000.00元。",
-            "Your stored-value account was changed. The payment password is new. Limits: 200.00 yuan per payment, 1000.00 yuan per day.",
+            "Your stored-value account was changed. The payment password was changed. Limits: 200.00 yuan per payment, 1000.00 yuan per day.",
         ),
         (
             SmsText::AccountFrozen { kind: KIND, until: None },
             "您的虚拟账户已冻结，冻结期间不能支付，退回的款项仍会入账。",
-            "Your stored-value account is frozen: it can not pay. Money that comes back still arrives.",
+            "Your stored-value account is frozen: it cannot pay. Refunds are still credited.",
         ),
         (
             SmsText::AccountFrozen { kind: KIND, until: Some(midnight) },
             "您的虚拟账户已冻结，将于2026年11月24日00:00自动解冻，期间不能支付，退回的款项仍会入账。",
-            "Your stored-value account is frozen until 2026-11-24 00:00: it can not pay. Money that comes back still arrives.",
+            "Your stored-value account is frozen until 2026-11-24 00:00: it cannot pay. Refunds are still credited.",
         ),
         (
             SmsText::AccountThawed { kind: KIND },
@@ -86,7 +86,7 @@ fn texts() -> Vec<(SmsText, &'static str, &'static str)> {
         (
             SmsText::Reversed { order, amount, balance },
             "订单O20261123020000000-44-00007已冲正，12.30元已退回您的账户，可用余额987.70元。",
-            "Order O20261123020000000-44-00007 was reversed: 12.30 yuan came back. Available: 987.70 yuan.",
+            "Order O20261123020000000-44-00007 was reversed: 12.30 yuan was returned. Available: 987.70 yuan.",
         ),
         (
             SmsText::Refunded { order, amount, balance },
@@ -106,7 +106,7 @@ fn texts() -> Vec<(SmsText, &'static str, &'static str)> {
         (
             SmsText::TransferReturned { transfer, amount, balance },
             "转账T20261123020000000-44-00008未能入账，12.30元已退回您的账户，可用余额987.70元。",
-            "Transfer T20261123020000000-44-00008 could not be credited: 12.30 yuan came back. Available: 987.70 yuan.",
+            "Transfer T20261123020000000-44-00008 could not be credited: 12.30 yuan was returned. Available: 987.70 yuan.",
         ),
         (
             SmsText::PaidOutside { order, title: "双色球".into(), amount, kind: AccountKind::Communication },
@@ -116,12 +116,12 @@ fn texts() -> Vec<(SmsText, &'static str, &'static str)> {
         (
             SmsText::ConfirmBinding { last_four: "1234".into(), code: 42, until: midnight },
             "您尾号1234的银行卡申请绑定本号码用于支付，验证码000042，2026年11月24日00:00前有效。如非本人操作请勿告知他人。",
-            "The bank card ending in 1234 asks to be bound to this number. Code 000042, valid until 2026-11-24 00:00. Tell nobody unless it was you.",
+            "The bank card ending in 1234 is to be bound to this number. Code 000042, valid until 2026-11-24 00:00. If this was not you, do not share it.",
         ),
         (
             SmsText::HoldGivenUp { order, amount, kind: AccountKind::Bank },
             "订单O20261123020000000-44-00007已取消，银行账户上预留的12.30元已解除，未扣款。",
-            "Order O20261123020000000-44-00007 was cancelled: the 12.30 yuan set aside on your bank account are free again.",
+            "Order O20261123020000000-44-00007 was cancelled: the 12.30 yuan held on your bank account was released.",
         ),
         (
             SmsText::ReversedOutside { order, amount, kind: AccountKind::Bank },
@@ -146,12 +146,12 @@ fn texts() -> Vec<(SmsText, &'static str, &'static str)> {
         (
             SmsText::AwardWaits { order, amount },
             "恭喜您中奖！订单O20261123020000000-44-00007奖金12.30元（税后）待领取：开通或解冻账户后自动到账。",
-            "You have won! 12.30 yuan after tax for order O20261123020000000-44-00007 wait for you: open an account, or have yours thawed.",
+            "You have won! 12.30 yuan after tax for order O20261123020000000-44-00007 is waiting: open an account, or unfreeze yours.",
         ),
         (
             SmsText::AwardTooLarge { order, amount },
             "恭喜您中奖！订单O20261123020000000-44-00007奖金12.30元（税后）待领取：到账后账户余额将超过上限，请先使用余额，或办理实名核验提高上限，之后自动到账；奖金本身超过上限的，请联系客服领取。",
-            "You have won! 12.30 yuan after tax for order O20261123020000000-44-00007 wait for you: your balance would exceed its ceiling. Spend some of it, or have your identity verified for a higher one. If the prize alone exceeds it, call customer service.",
+            "You have won! 12.30 yuan after tax for order O20261123020000000-44-00007 is waiting: your balance would exceed its limit. Spend some of it, or have your identity verified for a higher one. If the prize alone exceeds it, call customer service.",
         ),
         (
             SmsText::Approved(order, Box::new(["mei", "chen"].map(|name| name.parse().expect("a name")))),
@@ -176,22 +176,22 @@ fn texts() -> Vec<(SmsText, &'static str, &'static str)> {
         (
             SmsText::Shipped { order, carrier: "顺丰".into(), tracking: "SF1".parse().expect("a number") },
             "订单O20261123020000000-44-00007的商品已由顺丰发出，运单号SF1。收到后请确认收货。",
-            "The goods of order O20261123020000000-44-00007 are on their way: 顺丰, SF1. Please confirm when they are there.",
+            "Order O20261123020000000-44-00007 has been shipped: 顺丰, SF1. Please confirm receipt.",
         ),
         (
             SmsText::CardChanged { last_four: "5678".into() },
             "您的银行账户的银行卡资料已变更，现使用尾号5678的银行卡。如非本人申请，请立即联系银行。",
-            "The card of your bank account was changed: it uses the card ending in 5678 now. If this was not asked for by you, call your bank now.",
+            "The card of your bank account was changed: it uses the card ending in 5678 now. If you did not request this, call your bank now.",
         ),
         (
             SmsText::BindingRequestRefused { last_four: "1234".into(), why: BindingRequestRefusal::NotTheHolder },
             "您申请绑定尾号1234的银行卡未成功：本号码与持卡人预留号码不符。",
-            "Your bank does not bind the card ending in 1234: this number is not the card holder's.",
+            "Your bank declined to bind the card ending in 1234: this number is not the card holder's.",
         ),
         (
             SmsText::BindingRequestLapsed { last_four: "1234".into() },
             "您申请绑定尾号1234的银行卡，银行未在24小时内答复，申请已失效，您可以重新申请。",
-            "Your bank did not answer within 24 hours whether it binds the card ending in 1234. You may ask again.",
+            "Your bank did not respond within 24 hours to the request to bind the card ending in 1234. You may try again.",
         ),
         (
             SmsText::ToppedUpByBank { amount, balance },
@@ -214,7 +214,7 @@ fn texts() -> Vec<(SmsText, &'static str, &'static str)> {
                 reserve: false,
             },
             "音乐台请求您为“一首歌”支付12.30元。同意请回复Y000042，不同意请回复N000042，2026年11月24日00:00前有效。请勿将验证码告知他人。",
-            "音乐台 asks you to pay 12.30 yuan for \"一首歌\". Reply Y000042 to agree, N000042 to refuse, by 2026-11-24 00:00. Tell nobody the code.",
+            "音乐台 asks you to pay 12.30 yuan for \"一首歌\". Reply Y000042 to agree, N000042 to refuse, by 2026-11-24 00:00. Never share the code.",
         ),
         (
             SmsText::ConfirmPurchase {
@@ -227,12 +227,12 @@ fn texts() -> Vec<(SmsText, &'static str, &'static str)> {
                 reserve: true,
             },
             "酒店请求您为“一晚”预留12.30元。同意请回复Y123456，不同意请回复N123456，2026年11月24日00:00前有效。请勿将验证码告知他人。",
-            "酒店 asks you to set aside 12.30 yuan for \"一晚\". Reply Y123456 to agree, N123456 to refuse, by 2026-11-24 00:00. Tell nobody the code.",
+            "酒店 asks you to set aside 12.30 yuan for \"一晚\". Reply Y123456 to agree, N123456 to refuse, by 2026-11-24 00:00. Never share the code.",
         ),
         (
             SmsText::PartTaken { order, taken: amount, freed: Money::fen(70), kind: KIND },
             "订单O20261123020000000-44-00007实扣12.30元，虚拟账户上其余预留的0.70元已解除。",
-            "Order O20261123020000000-44-00007: 12.30 yuan was taken, the other 0.70 yuan on your stored-value account is free.",
+            "Order O20261123020000000-44-00007: 12.30 yuan was charged, the other 0.70 yuan on your stored-value account was released.",
         ),
         (
             SmsText::FromSp { sender: "音乐台".into(), words: "您的歌已就绪。".into() },
@@ -267,7 +267,7 @@ fn texts() -> Vec<(SmsText, &'static str, &'static str)> {
         (
             SmsText::Answer(Box::new(SmsAnswer::HomeElsewhere(province(51)))),
             "本号码的归属省为51，请发送至归属省的服务号码。",
-            "This number is at home in province 51: send it to that province's service number.",
+            "This number belongs to province 51: send it to that province's service number.",
         ),
         (
             SmsText::Answer(Box::new(SmsAnswer::Accounts(Vec::new()))),
@@ -287,7 +287,7 @@ fn texts() -> Vec<(SmsText, &'static str, &'static str)> {
         (
             SmsText::Answer(Box::new(SmsAnswer::CodeNeeded(Keyword::Yes))),
             "请连同短信中的确认码一起发送：Y 确认码。",
-            "Please send it with the code of the text: Y code.",
+            "Please send it with the code from the SMS: Y code.",
         ),
         (
             SmsText::Answer(Box::new(SmsAnswer::Confirmed(Keyword::Yes))),
@@ -297,7 +297,7 @@ fn texts() -> Vec<(SmsText, &'static str, &'static str)> {
         (
             SmsText::Answer(Box::new(SmsAnswer::Confirmed(Keyword::No))),
             "您已拒绝该笔支付，未扣款。",
-            "You have declined the payment: nothing was taken.",
+            "You have declined the payment: nothing was charged.",
         ),
         (
             SmsText::GivenBack { amount, kind: AccountKind::Bank },
@@ -312,7 +312,7 @@ fn texts() -> Vec<(SmsText, &'static str, &'static str)> {
         (
             SmsText::Corrected { amount: -amount, balance },
             "经对账更正，已从您的账户扣回12.30元，余额987.70元。",
-            "A correction took back 12.30 yuan. Balance 987.70 yuan.",
+            "A correction deducted 12.30 yuan. Balance 987.70 yuan.",
         ),
     ]
 }

@@ -226,7 +226,7 @@ impl Fixture {
             sale if sale.delivered && late => "reversal_window_closed",
             _ => "ok",
         };
-        assert_eq!(code_of(&outcome), expected, "given back: {sale:?}");
+        assert_eq!(code_of(&outcome), expected, "returned: {sale:?}");
         if expected == "ok" {
             let sale = &mut self.sales[at].1;
             sale.reversed = true;
@@ -297,7 +297,7 @@ impl Fixture {
             assert_eq!(actual, sale.tickets, "{sale:?}");
             // Every used ticket is paid for.
             let used = actual.iter().filter(|modelled| matches!(modelled, ModelTicket::Used { .. })).count() as i64;
-            let order = state.order(*id).expect("kept");
+            let order = state.order(*id).expect("retained");
             let paid = if sale.reversed { 0 } else { (order.amount - order.refunded).as_fen() };
             assert!(paid >= used * PRICE, "{used} tickets were used for {paid} fen");
         }

@@ -133,7 +133,7 @@ impl Race {
             msisdn: msisdn(44, who),
             kind: KINDS[self.draw.below(3)],
             amount: Money::fen(100 + i64::try_from(self.draw.below(500)).expect("small")),
-            title: "national goods".into(),
+            title: "national product".into(),
             verdict: RIGHT,
         };
         let (order, whom) = (ask.number, ask.msisdn);
@@ -182,7 +182,7 @@ impl Race {
             // The payment is still pending, so the request is retried later.
             (Verb::RefundUpp(_) | Verb::ConfirmUpp(_), Outcome::Refused(Refusal::WrongOrderStatus)) => return,
             (Verb::PayUpp(_), Outcome::Upp(view)) => {
-                assert!(!side.reversed, "{} was reversed, and is answered for as {:?}", view.number, view.status);
+                assert!(!side.reversed, "{} was reversed, but the response is {:?}", view.number, view.status);
                 if view.status == PaymentStatus::Pending {
                     side.pending = true;
                 } else {
@@ -212,7 +212,7 @@ impl Race {
 
     fn drive(&mut self, id: CallId) {
         self.replica.ask(Verb::BeginCalls(command::BeginCalls { calls: vec![id] }));
-        let call = self.replica.state.call(id).expect("it is kept").clone();
+        let call = self.replica.state.call(id).expect("it is retained").clone();
         let declines = self.draw.percent(15);
         let answer = match (call.phase, self.draw.below(100)) {
             (Phase::Sent | Phase::Asking, 0..30) => Answer::NoAnswer,

@@ -60,7 +60,7 @@ proptest! {
                 old.apply(*index, &world.log[position].1);
                 prop_assert_eq!(old.digest() == straight.digest(), position < raised);
             }
-            let copy = copy.expect("it was taken");
+            let copy = copy.expect("it was accepted");
             prop_assert_eq!(copy.content_digest(), straight.content_digest());
             prop_assert_eq!(straight.check_all(), Ok(()));
         }
@@ -114,7 +114,7 @@ fn unknown_future_version_panics() {
     let next = StateVersion::NEWEST.0 + 1;
     let applied = std::panic::catch_unwind(|| World::new(44).batch(vec![Command::internal(Verb::Tick), raise(next)]));
     let why = applied.expect_err("it is not applied").downcast::<String>().expect("a panic with a message");
-    assert_eq!(*why, format!("log entry 1 asks for state version {next}"));
+    assert_eq!(*why, format!("log entry 1 requires state version {next}"));
 }
 
 /// A forwarded request from another province, or an advance of log time.
@@ -219,7 +219,7 @@ impl Home {
                     location: elsewhere,
                     account: STORED_VALUE,
                     amount: Money::yuan(i64::from(id)),
-                    title: "goods".into(),
+                    title: "product".into(),
                     verdict: RIGHT,
                     kind: command::PaymentKind::Plain,
                 };

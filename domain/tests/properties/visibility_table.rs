@@ -98,7 +98,7 @@ fn roaming_payment_follows_the_table() {
                     location: province(location),
                     account: STORED_VALUE,
                     amount: Money::fen(1),
-                    title: "goods".into(),
+                    title: "product".into(),
                     verdict: RIGHT,
                     kind: command::PaymentKind::Plain,
                 })));

@@ -137,7 +137,7 @@ impl World {
     }
 
     pub(crate) fn publish_as(&mut self, sp: SpId, application: Application, scope: Scope, price: Money) -> ProductId {
-        let terms = Terms { sp, title: "goods".into(), application, scope, price, delivery_deadline_ms: 60_000 };
+        let terms = Terms { sp, title: "product".into(), application, scope, price, delivery_deadline_ms: 60_000 };
         let Outcome::Product(product) =
             self.ask(Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms }))
         else {

@@ -47,7 +47,7 @@ pub(super) struct Named {
 }
 
 pub(super) fn number<T: std::str::FromStr>(text: &str) -> Result<T, String> {
-    text.parse().map_err(|_| format!("{text} is no number"))
+    text.parse().map_err(|_| format!("{text} is not a number"))
 }
 
 pub(super) fn day(text: &str) -> Result<BusinessDay, String> {
@@ -145,7 +145,7 @@ impl Stage {
                 Verb::RecordCdrReceipt(Box::new(RecordCdrReceipt { file, sha256, accepted, rejected }))
             }
             "adjust" => {
-                let way = Way::named(words.need("way")?).ok_or("there is no such way")?;
+                let way = Way::named(words.need("way")?).ok_or("there is no such resolution")?;
                 let sp = words.get("sp").map(|sp| self.sps[sp]);
                 let decisions = words.names[1..].iter().map(|name| Decision {
                     difference: self.difference(name),

@@ -120,7 +120,7 @@ impl Stage {
                 "status" => same(key, account.status.name(), value)?,
                 "thaws_in" => {
                     let AccountStatus::Frozen { until: Some(until) } = account.status else {
-                        return Err("it does not thaw".into());
+                        return Err("it has no unfreeze date".into());
                     };
                     same(key, until.ms_since(self.at), duration_ms(value)?)?;
                 }

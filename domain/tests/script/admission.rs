@@ -99,10 +99,10 @@ impl Stage {
         let upto: BusinessDay = self.at.plus_ms(duration_ms(words.name(0)?)?).business_day();
         let due = self.state.documents_due(upto);
         let due: Vec<_> = due.map(|due| format!("{}:{}", due.document.kind.name(), due.application.name)).collect();
-        same("what is due", due.join(" ").as_str(), words.need("are")?)
+        same("the due documents", due.join(" ").as_str(), words.need("are")?)
     }
 }
 
 fn grade(text: &str) -> Result<RiskGrade, String> {
-    RiskGrade::ALL.into_iter().find(|grade| grade.name() == text).ok_or_else(|| format!("{text} is no grade"))
+    RiskGrade::ALL.into_iter().find(|grade| grade.name() == text).ok_or_else(|| format!("{text} is not a grade"))
 }

@@ -53,7 +53,7 @@ impl Stage {
             match *key {
                 "all" => same(key, used.all, money(value)?)?,
                 "without_password" => same(key, used.without_password, money(value)?)?,
-                other => return Err(format!("what bills use has no {other}")),
+                other => return Err(format!("bill usage has no {other}")),
             }
         }
         Ok(())
@@ -70,6 +70,6 @@ impl Stage {
         if let Some(bill) = payer.and_then(|payer| self.state.bill_of(payer)) {
             same("the bill of the order that has it", bill.number.to_string().as_str(), words.name(1)?)?;
         }
-        same("who has the bill", name.as_deref().unwrap_or("nobody"), words.name(2)?)
+        same("the order that holds the bill", name.as_deref().unwrap_or("nobody"), words.name(2)?)
     }
 }

@@ -38,12 +38,14 @@ impl Stage {
         if name == "unknown" {
             return Ok(BindingRequestId::issue(LogTime(START.0 - 1), self.state.province(), 1));
         }
-        self.binding_requests.get(name).copied().ok_or_else(|| format!("no wish is called {name}"))
+        self.binding_requests.get(name).copied().ok_or_else(|| format!("no binding request is called {name}"))
     }
 
     pub(super) fn see_binding_request(&self, words: &Words<'_>) -> Result<(), String> {
-        let binding_request =
-            self.state.binding_request(self.binding_request(words.name(0)?)?).ok_or("there is no such wish")?;
+        let binding_request = self
+            .state
+            .binding_request(self.binding_request(words.name(0)?)?)
+            .ok_or("there is no such binding request")?;
         for (key, value) in &words.values {
             match *key {
                 "status" => same(key, binding_request.status.name(), value)?,
@@ -54,7 +56,7 @@ impl Stage {
                         value,
                     )?;
                 }
-                other => return Err(format!("a wish has no {other}")),
+                other => return Err(format!("a binding request has no {other}")),
             }
         }
         Ok(())

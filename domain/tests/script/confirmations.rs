@@ -71,6 +71,6 @@ impl Stage {
         let asked: Vec<_> =
             self.state.confirmations_of(self.msisdn(words.name(0)?)?).map(|row| name_of(row.order)).collect();
         let asked = if asked.is_empty() { "nothing".to_owned() } else { asked.join(",") };
-        same("what is asked", asked.as_str(), words.name(1)?)
+        same("the open confirmations", asked.as_str(), words.name(1)?)
     }
 }

@@ -15,7 +15,7 @@ impl Stage {
         });
         let last = texts.last().unwrap_or_else(|| "(nothing)".into());
         let expected = words.name(1)?;
-        if last.contains(expected) { Ok(()) } else { Err(format!("the newest text is {last}")) }
+        if last.contains(expected) { Ok(()) } else { Err(format!("the newest SMS is {last}")) }
     }
 
     /// Checks `waiting deliver=1 cancel=0`: the number of pending effects of each kind.

@@ -237,7 +237,7 @@ impl Stage {
         let batch = Batch { at: self.at, commands: vec![command] };
         let applied = self.state.apply(self.index, &batch);
         self.journal.extend_from_slice(&applied.journal);
-        self.logs.last_mut().expect("a stage has its log").1.push(batch);
+        self.logs.last_mut().expect("the runner has a log").1.push(batch);
         applied
     }
 
@@ -245,10 +245,10 @@ impl Stage {
         let verb = self.verb(words)?;
         let origin = staff::origin(words, &verb)?.map_or_else(|| accounting::origin(words), Ok)?;
         let mut content = String::new();
-        write!(content, "{} {:?}", words.verb, words.names).expect("strings take text");
+        write!(content, "{} {:?}", words.verb, words.names).expect("writing to a string cannot fail");
         for (key, value) in &words.values {
             if !matches!(*key, "key" | "password") {
-                write!(content, " {key}={value}").expect("strings take text");
+                write!(content, " {key}={value}").expect("writing to a string cannot fail");
             }
         }
         let hash = |text: &str| {
@@ -277,7 +277,7 @@ impl Stage {
             is.push_str(" again");
         }
         self.learn(words, reply.outcome)?;
-        same("the answer", is.as_str(), expected)
+        same("the response", is.as_str(), expected)
     }
 
     fn verb(&mut self, words: &Words<'_>) -> Result<Verb, String> {

@@ -60,7 +60,7 @@ impl Stage {
             .collect();
         let mut shown = shown;
         shown.sort();
-        same("what is shown", shown.join(" ").as_str(), words.need("shown")?)?;
+        same("the listed products", shown.join(" ").as_str(), words.need("shown")?)?;
         same("upto", self.state.national_goods_upto(), number(words, "upto")?)
     }
 
@@ -77,7 +77,7 @@ impl Stage {
                 GoodsChange::Gone(id) => format!("gone:{}", name_of(*id)),
             })
             .collect();
-        same("what changed", told.join(" ").as_str(), words.need("are")?)?;
+        same("the changes", told.join(" ").as_str(), words.need("are")?)?;
         same("upto", upto, number(words, "upto")?)
     }
 }

@@ -65,12 +65,12 @@ impl Stage {
                     Some("sp_asked") => ReversalReason::SpAsked,
                     _ => ReversalReason::Requested,
                 },
-                note: "as asked".into(),
+                note: "on request".into(),
             }),
             "refund" => Verb::RefundOrder(command::RefundOrder {
                 order,
                 amount: words.money("amount")?,
-                note: "as asked".into(),
+                note: "on request".into(),
             }),
             "record-reversal" => Verb::RecordReversal(command::RecordReversal { order }),
             _ => Verb::RecordRefund(command::RecordRefund {

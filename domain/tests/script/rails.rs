@@ -82,7 +82,7 @@ impl Stage {
                     ("not-sent", None) => Answer::NotSent,
                     ("no-answer", None) => Answer::NoAnswer,
                     ("never-seen", None) => Answer::NeverSeen,
-                    _ => return Err("an answer is approved, declined=, not-sent, no-answer or never-seen".into()),
+                    _ => return Err("a response is approved, declined=, not-sent, no-answer or never-seen".into()),
                 };
                 Verb::RecordCalls(command::RecordCalls { answers: vec![CallAnswer { call, answer }] })
             }

@@ -24,7 +24,7 @@ impl Stage {
         for (key, value) in &words.values {
             let Some((first, last)) = key.split_once('-') else { continue };
             let (home, operator_name) = value.split_once(':').ok_or("a range belongs to province:operator")?;
-            let number = |text: &str| text.parse().map_err(|_| format!("{text} is no prefix"));
+            let number = |text: &str| text.parse().map_err(|_| format!("{text} is not a prefix"));
             let range = NumberRange {
                 first: number(first)?,
                 last: number(last)?,

@@ -30,7 +30,7 @@ impl Stage {
 
     pub(super) fn see_shipment(&self, words: &Words<'_>) -> Result<(), String> {
         let row = self.state.shipment_of(self.order(words.name(0)?));
-        same("where the goods are", row.map_or("none", |row| row.name()), words.name(1)?)?;
+        same("the shipment status", row.map_or("none", |row| row.name()), words.name(1)?)?;
         let known = row.is_some_and(|row| row.to.is_some());
         words.get("to").map_or(Ok(()), |to| same("the recipient", if known { "known" } else { "gone" }, to))
     }

@@ -102,7 +102,7 @@ impl Stage {
     pub(super) fn see_notice(&self, words: &Words<'_>) -> Result<(), String> {
         let wanted = self.order(words.name(0)?);
         let about = |effect: &Effect| matches!(effect, Effect::DeliveryNotice { order, .. } | Effect::CancelNotice { order, .. } if *order == wanted);
-        let row = self.state.effects_from(EffectId(0)).find(|row| about(&row.effect)).ok_or("no notice is open")?;
+        let row = self.state.effects_from(EffectId(0)).find(|row| about(&row.effect)).ok_or("no webhook is pending")?;
         let number = self.state.sp_event_of(row.id).map_or("none".to_owned(), |number| number.to_string());
         same("its event", number.as_str(), words.name(1)?)
     }

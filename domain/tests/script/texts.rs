@@ -89,7 +89,7 @@ impl Stage {
             _ => PartNews::Unknown,
         };
         let text = match words.get("text") {
-            Some(id) => EffectId(id.parse().map_err(|_| "a text has a number")?),
+            Some(id) => EffectId(id.parse().map_err(|_| "an SMS has a number")?),
             None => self.text_to(to)?,
         };
         Ok(Verb::RecordTexts(command::RecordTexts { news: vec![TextNews { text, part, news }], receipts: Vec::new() }))
@@ -99,9 +99,9 @@ impl Stage {
         let to = self.msisdn(words.name(0)?)?;
         let open = self.state.texts_of(to).find(|text| !text.fate.is_final());
         let Some(text) = open.or_else(|| self.state.texts_of(to).last()) else {
-            return same("the text", "forgotten", words.name(1)?);
+            return same("the SMS", "forgotten", words.name(1)?);
         };
-        same("the text", text.fate.name(), words.name(1)?)?;
+        same("the SMS", text.fate.name(), words.name(1)?)?;
         if let Some(tries) = words.get("tries") {
             same("tries", text.tries.to_string().as_str(), tries)?;
         }

@@ -14,7 +14,7 @@ use super::words::{Words, same};
 
 impl Stage {
     pub(super) fn check(&self, words: &Words<'_>) -> Result<Verb, String> {
-        let place = words.name(1)?.parse().map_err(|_| "a place is a number")?;
+        let place = words.name(1)?.parse().map_err(|_| "a position is a number")?;
         let gate = words.need("gate")?.bytes().fold(7, |sum: u128, byte| sum * 256 + u128::from(byte));
         Ok(Verb::CheckTicket(command::CheckTicket {
             ticket: TicketId { order: self.order(words.name(0)?), place },

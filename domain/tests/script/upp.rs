@@ -33,14 +33,14 @@ impl Stage {
                     AccountSelector::Id(_) => AccountKind::StoredValue,
                 },
                 amount: words.money("amount")?,
-                title: words.get("title").unwrap_or("national goods").into(),
+                title: words.get("title").unwrap_or("national product").into(),
                 verdict: self.verdict(words, msisdn),
             })),
             "upp-reverse" => Verb::ReverseUpp(command::ReverseUpp {
                 number: order,
                 msisdn,
                 reversal: number(words.need("reversal")?)?,
-                note: "as asked".into(),
+                note: "on request".into(),
             }),
             "upp-refund" => Verb::RefundUpp(command::RefundUpp {
                 number: order,
@@ -93,6 +93,6 @@ impl Stage {
             Some(UppEnd::Declined(refusal)) => format!("declined:{}", refusal.code()),
             Some(end) => end.name().to_owned(),
         };
-        same("the notice", said.as_str(), words.name(1)?)
+        same("the notification", said.as_str(), words.name(1)?)
     }
 }

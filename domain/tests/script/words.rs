@@ -71,21 +71,21 @@ fn split_quoted(line: &str) -> Vec<&str> {
 
 pub(super) fn money(text: &str) -> Result<Money, String> {
     let (sign, digits) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
-    let (yuan, fen) = digits.split_once('.').ok_or_else(|| format!("{text} is no amount like 12.30"))?;
-    let fen = format!("{yuan}{fen}").parse::<i64>().map_err(|_| format!("{text} is no amount"))?;
+    let (yuan, fen) = digits.split_once('.').ok_or_else(|| format!("{text} is not an amount like 12.30"))?;
+    let fen = format!("{yuan}{fen}").parse::<i64>().map_err(|_| format!("{text} is not an amount"))?;
     Ok(Money::fen(sign * fen))
 }
 
 pub(super) fn duration_ms(text: &str) -> Result<u64, String> {
     let (number, unit) = text.split_at(text.len() - 1);
-    let number: u64 = number.parse().map_err(|_| format!("{text} is no time like 5m"))?;
+    let number: u64 = number.parse().map_err(|_| format!("{text} is not a duration like 5m"))?;
     Ok(number
         * match unit {
             "s" => 1_000,
             "m" => 60_000,
             "h" => 3_600_000,
             "d" => 86_400_000,
-            _ => return Err(format!("{unit} is no unit of time")),
+            _ => return Err(format!("{unit} is not a unit of time")),
         })
 }
 
@@ -98,7 +98,7 @@ pub(super) fn kind(text: &str) -> Result<AccountKind, String> {
         "virtual" => AccountKind::StoredValue,
         "communication" => AccountKind::Communication,
         "bank" => AccountKind::Bank,
-        other => return Err(format!("{other} is no kind of account")),
+        other => return Err(format!("{other} is not a kind of account")),
     })
 }
 
@@ -107,7 +107,7 @@ pub(super) fn scope(text: &str) -> Result<Scope, String> {
         "local" => Scope::Local,
         "roaming" => Scope::Roaming,
         "national" => Scope::National,
-        other => return Err(format!("{other} is no scope")),
+        other => return Err(format!("{other} is not a scope")),
     })
 }
 
@@ -116,7 +116,7 @@ pub(super) fn operator(text: &str) -> Result<Operator, String> {
         "telecom" => Operator::ChinaTelecom,
         "mobile" => Operator::ChinaMobile,
         "unicom" => Operator::ChinaUnicom,
-        other => return Err(format!("{other} is no operator")),
+        other => return Err(format!("{other} is not an operator")),
     })
 }
 

@@ -80,7 +80,7 @@ TEXTS = {
     "sent": r"您向\d{3}\*{4}\d{4}转[帐账]|You sent",
     "received": r"向您转[帐账]|sent you",
     "help": r"可发送：KT 密码；.*；BZ。$|You may send: OPEN password; .*; HELP\.$",
-    "code needed": r"请连同短信中的确认码|with the code of the text",
+    "code needed": r"请连同短信中的确认码|with the code from the SMS",
     "wrong password": r"冻结未成功：支付密码错误|FREEZE was refused: wrong password",
     "changed": r"虚拟账户已变更|account was changed",
     "statement": r"-12\.30元；.*可用余额|-12\.30 yuan; .*available",

@@ -17,7 +17,7 @@ use crate::state::journal::PostingReason;
 
 /// Handles a refund that the peer approved.
 pub(crate) fn approved(state: &mut State, id: DifferenceId, call: &Call) {
-    let row = state.difference(id).expect("a difference is kept while it has calls");
+    let row = state.difference(id).expect("a difference is retained while it has calls");
     let case = CallCase { call: call.clone(), ..*row.case.clone().expect("a refunded difference has a call") };
     let (order, adjustment) = (row.order, row.adjustment.expect("a refunded difference has an adjustment"));
     let (returning, clearing) = (LedgerAccount::RailReturning(call.rail), LedgerAccount::RailClearing(call.rail));
@@ -48,7 +48,7 @@ pub(super) fn is_back(state: &mut State, case: &CallCase, order: Option<OrderId>
         true => correction(state, CdrKind::CorrectionGiven, case, order, adjustment).outside_by(state, call),
         false => events::record_of_call(state, call, case.subject),
     });
-    let kind = state.account(call.account).expect("an account is kept for ever").kind;
+    let kind = state.account(call.account).expect("accounts are never removed").kind;
     let text = match (order, case.subject) {
         (Some(order), Subject::Payment(_)) => SmsText::ReversedOutside { order, amount, kind },
         (Some(order), _) => SmsText::RefundedOutside { order, amount, kind },

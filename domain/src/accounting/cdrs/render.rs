@@ -17,7 +17,7 @@ const EXTERNAL_BYTES_MAX: usize = 64;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum RenderError {
     /// The file was closed by a newer release with an unknown layout.
-    #[error("layout version {0} of CDR files is not known to this program")]
+    #[error("CDR layout version {0} is not supported by this binary")]
     Layout(u16),
     /// The record with this number was not supplied in sequence.
     #[error("charging record {0} is missing")]

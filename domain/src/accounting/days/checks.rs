@@ -155,7 +155,7 @@ impl<'a> DayChecker<'a> {
                 );
                 let what = || {
                     format!(
-                        "{}: lines {} to {} by its row, {} to {} by the journal",
+                        "{}: clearing entries {} to {} in its row, {} to {} in the journal",
                         party.counterparty, kept.lines.0, kept.lines.1, read.lines.0, read.lines.1
                     )
                 };

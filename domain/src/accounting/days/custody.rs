@@ -71,7 +71,7 @@ pub(super) fn client_money(state: &State, row: &Day) -> Option<ClientMoney> {
         }
     }
     client += provinces.values().map(|balance| (-balance).max(0)).sum::<i128>();
-    let fen = |fen: i128| Money::fen(i64::try_from(fen).expect("all money is within 64 bits"));
+    let fen = |fen: i128| Money::fen(i64::try_from(fen).expect("the total fits in 64 bits"));
     let mut receivables = Vec::new();
     for (peer, balance) in provinces.into_iter().filter(|(_, balance)| *balance > 0) {
         let since = lines

@@ -28,7 +28,7 @@ pub fn part_of(amount: Money, times: i128, by: i128) -> Money {
 }
 
 fn rounded(parts: i128, by: i128) -> Money {
-    Money::fen(i64::try_from((2 * parts + by) / (2 * by)).expect("a part is no more than its whole"))
+    Money::fen(i64::try_from((2 * parts + by) / (2 * by)).expect("a part does not exceed the whole"))
 }
 
 words! {

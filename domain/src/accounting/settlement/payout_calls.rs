@@ -54,7 +54,7 @@ pub(super) fn came_back(state: &mut State, id: SettlementId, from: LedgerAccount
 }
 
 fn newest_payout(state: &mut State, id: SettlementId) -> (Settlement, &mut Payout) {
-    let row = state.settlement(id).expect("a settlement is kept with its payouts").clone();
+    let row = state.settlement(id).expect("a settlement is retained with its payouts").clone();
     let payout = row.payout_reference.and_then(|reference| state.accounting.settlements.payouts.get_mut(&reference));
     (row, payout.expect("an instructed settlement has a payout"))
 }

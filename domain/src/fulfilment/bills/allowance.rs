@@ -110,7 +110,7 @@ pub(crate) fn check_bill_use(state: &State) -> Result<(), String> {
     let Allowances { payments, used, .. } = &state.bills.allowances;
     let mut counted = Table::<(Msisdn, AccountKind), BillUse, 64>::default();
     for (id, row) in payments.iter() {
-        let payment = state.payment(*id).ok_or_else(|| format!("{id} is for a bill and is forgotten"))?;
+        let payment = state.payment(*id).ok_or_else(|| format!("{id} is for a bill but was pruned"))?;
         let key = (payment.msisdn.ok_or_else(|| format!("{id} is for a bill and has no payer"))?, row.kind);
         let is_effective = !matches!(
             payment.status,
@@ -132,7 +132,10 @@ pub(crate) fn check_bill_use(state: &State) -> Result<(), String> {
         let some_are_cold = state.cold_until().is_some();
         let adds_up = sum == *recorded || some_are_cold && sum.all <= recorded.all;
         if *day == state.now.business_day() && !adds_up {
-            return Err(format!("bills of {msisdn} by {} use {sum:?} and are told {recorded:?}", kind.name()));
+            return Err(format!(
+                "bills of {msisdn} by {} total {sum:?}, but the recorded usage is {recorded:?}",
+                kind.name()
+            ));
         }
     }
     Ok(())

@@ -8,20 +8,20 @@ use crate::state::State;
 pub(crate) fn check_bills(state: &State) -> Result<(), String> {
     let bills = &state.bills;
     for (id, bill) in bills.of_order.iter() {
-        let order = state.order(*id).ok_or_else(|| format!("{id} is for a bill and is forgotten"))?;
+        let order = state.order(*id).ok_or_else(|| format!("{id} is for a bill but was pruned"))?;
         if (order.amount, order.quantity) != (bill.amount, 1) {
-            return Err(format!("{id} is of {} and its bill of {}", order.amount, bill.amount));
+            return Err(format!("{id} has the amount {}, but its bill {}", order.amount, bill.amount));
         }
         let holder = state.bill_payer(order.sp, bill.number);
         let is_void = matches!(order.status, OrderStatus::Declined | OrderStatus::Reversed | OrderStatus::Refunded);
         if (holder == Some(*id)) == is_void {
-            return Err(format!("{id} is {:?} and bill {} is with {holder:?}", order.status, bill.number));
+            return Err(format!("{id} is {:?} and bill {} is held by {holder:?}", order.status, bill.number));
         }
     }
     for ((_, number), order) in bills.held.iter() {
         let cold = || state.cold.paid_bills.get(order).map(|(_, number)| *number);
         if bills.of_order.get(order).map(|bill| bill.number).or_else(cold) != Some(*number) {
-            return Err(format!("bill {number} is with {order}, which is not for it"));
+            return Err(format!("bill {number} is held by {order}, which does not pay it"));
         }
     }
     allowance::check_bill_use(state)

@@ -71,7 +71,7 @@ pub(crate) fn uncount_bill(state: &mut State, id: PaymentId, amount: Money) {
     }
     assert!(
         !used.all.is_negative() && !used.without_password.is_negative(),
-        "broken invariant: bills have used less of the day than what is given back"
+        "broken invariant: daily bill usage is less than the returned amount"
     );
     state.entry.digest.feed(&(id, used));
 }

@@ -167,10 +167,10 @@ pub(crate) fn check_draws(state: &State) -> Result<(), String> {
         if state.order(*id).is_none() && state.may_be_cold((*id).into()) {
             continue;
         }
-        let order = state.order(*id).ok_or_else(|| format!("{id} is a bet and is forgotten"))?;
+        let order = state.order(*id).ok_or_else(|| format!("{id} is a bet but was pruned"))?;
         let ordered_at = order.timeline.first().map_or(LogTime(0), |entry| entry.at);
         if ordered_at >= draw.closes_at {
-            return Err(format!("{id} was taken at {ordered_at}, its draw closed at {}", draw.closes_at));
+            return Err(format!("{id} was ordered at {ordered_at}, its draw closed at {}", draw.closes_at));
         }
         let latest_deadline = order.deliver_by.0.min(draw.closes_at.0.max(order.paid_at().unwrap_or_default().0));
         if order.deliver_by != LogTime(latest_deadline) {

@@ -11,7 +11,7 @@ pub(crate) fn check_codes(state: &State) -> Result<(), String> {
         let code = row.code;
         let listed = codes.of.get(&(row.msisdn, code)).is_some() && codes.ends.get(&(row.until, code)).is_some();
         if !listed {
-            return Err(format!("{code:?} is nobody's, or never ends"));
+            return Err(format!("{code:?} is missing from the index by subscriber or by expiry"));
         }
         let Some(payment) = row.used else { continue };
         if !paid.insert(payment) {
@@ -20,15 +20,11 @@ pub(crate) fn check_codes(state: &State) -> Result<(), String> {
         if state.payment(payment).is_none() && state.may_be_cold(payment.into()) {
             continue;
         }
-        let known = state.payment(payment).ok_or_else(|| format!("{code:?} paid {payment}, which is not there"))?;
+        let known = state.payment(payment).ok_or_else(|| format!("{code:?} paid {payment}, which does not exist"))?;
         if known.account != Some(row.account) || known.amount > row.amount {
-            return Err(format!("{code:?} is good for {} and paid {}", row.amount, known.amount));
+            return Err(format!("{code:?} is limited to {} but paid {}", row.amount, known.amount));
         }
     }
     let rows = codes.rows.len();
-    if (codes.of.len(), codes.ends.len()) == (rows, rows) {
-        Ok(())
-    } else {
-        Err("a code is listed that is gone".into())
-    }
+    if (codes.of.len(), codes.ends.len()) == (rows, rows) { Ok(()) } else { Err("an index lists a pruned code".into()) }
 }

@@ -17,7 +17,7 @@ pub(crate) fn check_vault(state: &State) -> Result<(), String> {
     for (order, cards) in vault.dealt.iter() {
         for serial in cards {
             if !with_orders.insert(*serial) {
-                return Err(format!("{serial:?} is with {order} and with another order"));
+                return Err(format!("{serial:?} is assigned to {order} and to another order"));
             }
         }
     }
@@ -28,7 +28,7 @@ pub(crate) fn check_vault(state: &State) -> Result<(), String> {
         counted.loaded += 1;
         let in_sale_index = vault.shelf.get(&(card.product, card.expires, *serial)).is_some();
         if in_sale_index != (card.state == CardState::InStock) {
-            return Err(format!("{} and on the shelf: {in_sale_index}", here()));
+            return Err(format!("{} and listed for sale: {in_sale_index}", here()));
         }
         let sp = state.product(card.product).ok_or_else(|| format!("{} of no product", here()))?.terms().sp;
         if vault.numbers.get(&(sp, card.number)) != Some(serial) {
@@ -45,11 +45,11 @@ pub(crate) fn check_vault(state: &State) -> Result<(), String> {
         }
         let ends = state.timers.get(&Timer::new(card.expires.next().start(), TimerKind::CardEnds(*serial))).is_some();
         if card.state == CardState::InStock && !ends {
-            return Err(format!("{} and stays so for ever", here()));
+            return Err(format!("{} and has no timer", here()));
         }
     }
     for (id, cards) in vault.dealt.iter() {
-        let order = state.order(*id).ok_or_else(|| format!("{id} has cards and is forgotten"))?;
+        let order = state.order(*id).ok_or_else(|| format!("{id} has cards but was pruned"))?;
         let expected = match (order.status, order.shown_at()) {
             (OrderStatus::AwaitingConfirmation | OrderStatus::Paying | OrderStatus::Reserved, None) => {
                 CardState::Reserved(*id)
@@ -63,7 +63,7 @@ pub(crate) fn check_vault(state: &State) -> Result<(), String> {
         let price = order.amount.as_fen() / i64::from(order.quantity);
         let kept = i64::from(order.quantity) - order.refunded.as_fen() / price;
         if cards.len() as i64 != kept {
-            return Err(format!("{id} is to have {kept} cards and has {}", cards.len()));
+            return Err(format!("{id} should have {kept} cards but has {}", cards.len()));
         }
         for serial in cards {
             let found = vault.cards.get(serial).map(|card| card.state);

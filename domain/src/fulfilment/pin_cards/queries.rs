@@ -17,7 +17,7 @@ impl State {
     #[must_use]
     pub fn cards_of(&self, order: OrderId) -> Option<Vec<&PinCard>> {
         let vault = &self.pin_cards;
-        let card = |serial| vault.cards.get(serial).expect("a card is kept as long as its order");
+        let card = |serial| vault.cards.get(serial).expect("a card is retained as long as its order");
         vault.dealt.get(&order).map(|cards| cards.iter().map(card).collect())
     }
 

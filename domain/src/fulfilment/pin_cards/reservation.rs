@@ -60,7 +60,7 @@ pub(crate) fn cards_follow(state: &mut State, order: &Order, event: OrderEvent) 
             let vault = &mut state.pin_cards;
             if let Some(cards) = vault.dealt.get_mut(&order.id) {
                 // The refund was validated to cover whole cards. The last cards are returned first.
-                let back = usize::try_from(amount.as_fen() / price).expect("no refund is above its order");
+                let back = usize::try_from(amount.as_fen() / price).expect("no refund exceeds its order");
                 let kept = cards.len().checked_sub(back).expect("no more cards are refunded than were sold");
                 let cards = cards.split_off(kept);
                 restock(state, &cards);
@@ -79,9 +79,9 @@ fn move_cards(state: &mut State, order: OrderId, to: CardState) {
 /// Returns cards to stock, or marks them expired if their last day has passed.
 fn restock(state: &mut State, cards: &[CardSerial]) {
     for &serial in cards {
-        let card = state.pin_cards.cards.get(&serial).expect("a card is kept as long as its order");
+        let card = state.pin_cards.cards.get(&serial).expect("a card is retained as long as its order");
         let (shown, expired) = (matches!(card.state, CardState::Shown(_)), card.expires < state.now.business_day());
-        assert!(!shown || forgets_what_was_shown(state), "broken invariant: a card that was shown comes back");
+        assert!(!shown || forgets_what_was_shown(state), "broken invariant: a revealed card returns to stock");
         if expired {
             move_card(state, serial, CardState::Expired);
             // Replace the expiry timer, which may not have fired yet, with the retention timer.
@@ -136,7 +136,7 @@ fn move_card(state: &mut State, serial: CardSerial, to: CardState) {
 /// Handles a card's timer: its expiry, or the end of its retention period.
 pub(crate) fn card_ends(state: &mut State, timer: Timer, serial: CardSerial) {
     state.timers.remove(&timer);
-    match state.pin_cards.cards.get(&serial).expect("a card with a timer is kept").state {
+    match state.pin_cards.cards.get(&serial).expect("a card with a timer is retained").state {
         CardState::InStock => {
             move_card(state, serial, CardState::Expired);
             schedule_card_pruning(state, serial);
@@ -171,7 +171,7 @@ pub(crate) fn has_cards_to_show(state: &State, order: OrderId) -> bool {
 /// cannot be loaded and sold again.
 pub(crate) fn forget_cards_of(state: &mut State, order: OrderId) {
     for serial in state.pin_cards.dealt.remove(&order).unwrap_or_default() {
-        let card = state.pin_cards.cards.get_mut(&serial).expect("a card is kept as long as its order");
+        let card = state.pin_cards.cards.get_mut(&serial).expect("a card is retained as long as its order");
         if state.timers.get(&Timer::new(card.expires.next().start(), TimerKind::CardEnds(serial))).is_some() {
             card.pin.wipe();
         } else {
@@ -183,7 +183,7 @@ pub(crate) fn forget_cards_of(state: &mut State, order: OrderId) {
 fn remove_card(state: &mut State, serial: CardSerial) {
     let vault = &mut state.pin_cards;
     let card = vault.cards.remove(&serial).expect("the caller has found the card");
-    let sp = state.products.by_id.get(&card.product).expect("a product is kept").terms().sp;
+    let sp = state.products.by_id.get(&card.product).expect("products are never removed").terms().sp;
     vault.numbers.remove(&(sp, card.number));
     vault.stocks.get_mut(&card.product).expect("a product with cards has a stock").forgotten += 1;
 }

@@ -9,12 +9,12 @@ use crate::state::timer::{Timer, TimerKind};
 /// Checks shipments for [`State::check_all`].
 pub(crate) fn check_shipments(state: &State) -> Result<(), String> {
     for (id, row) in state.shipping.rows.iter() {
-        let order = state.order(*id).ok_or_else(|| format!("goods of {id} are sent and it is forgotten"))?;
+        let order = state.order(*id).ok_or_else(|| format!("{id} has a shipment but was pruned"))?;
         let happened = |event| order.timeline.iter().find(|entry| entry.event == event).map(|entry| entry.at);
         let recorded = (row.sent.as_ref().map(|sent| sent.at), row.received_at);
         let events = (happened(OrderEvent::Shipped), happened(OrderEvent::Received));
         if recorded != events {
-            return Err(format!("goods of {id} were shipped and received at {recorded:?}, its events say {events:?}"));
+            return Err(format!("{id} was shipped and received at {recorded:?}, its events say {events:?}"));
         }
         let is_void = matches!(order.status, OrderStatus::Declined | OrderStatus::Reversed | OrderStatus::Refunded);
         if row.to.is_some() == (row.received_at.is_some() || is_void) {
@@ -23,7 +23,7 @@ pub(crate) fn check_shipments(state: &State) -> Result<(), String> {
         let due = row.sent.as_ref().map(|sent| Timer::new(sent.at.plus_ms(RECEIPT_MS), TimerKind::ReceiptDue(*id)));
         let waited = due.is_some_and(|timer| state.timers.get(&timer).is_some());
         if waited != shipping::follow::is_on_its_way(state, order) {
-            return Err(format!("goods of {id} are {} and waited for: {waited}", row.name()));
+            return Err(format!("{id} is {} and has a receipt timer: {waited}", row.name()));
         }
     }
     Ok(())

@@ -7,9 +7,9 @@ use crate::state::State;
 /// Checks tickets for [`State::check_all`].
 pub(crate) fn check_tickets(state: &State) -> Result<(), String> {
     for (id, tickets) in state.tickets.issued.iter() {
-        let order = state.order(*id).ok_or_else(|| format!("{id} has tickets and is forgotten"))?;
+        let order = state.order(*id).ok_or_else(|| format!("{id} has tickets but was pruned"))?;
         if tickets.len() != order.quantity as usize {
-            return Err(format!("{id} is of {} and has {} tickets", order.quantity, tickets.len()));
+            return Err(format!("{id} has the quantity {} but {} tickets", order.quantity, tickets.len()));
         }
         let count = |is: fn(&Ticket) -> bool| tickets.iter().filter(|ticket| is(ticket)).count();
         let checked = count(|ticket| matches!(ticket, Ticket::Checked { .. }));
@@ -17,7 +17,7 @@ pub(crate) fn check_tickets(state: &State) -> Result<(), String> {
         let reversed = count(|ticket| *ticket == Ticket::Reversed);
         let events = order.timeline.iter().filter(|entry| matches!(entry.event, OrderEvent::TicketChecked(_)));
         if checked != events.count() {
-            return Err(format!("the timeline of {id} does not tell of {checked} checks"));
+            return Err(format!("the timeline of {id} does not record {checked} checks"));
         }
         let price = order.amount.as_fen() / i64::from(order.quantity);
         let given = (order.refunded + order.refund_pending).as_fen();

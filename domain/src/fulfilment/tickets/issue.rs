@@ -48,7 +48,7 @@ fn has_tickets(state: &State, order: &Order) -> bool {
 /// Returns the number of tickets that `amount` pays for.
 fn tickets_in(order: &Order, amount: Money) -> usize {
     let price = order.amount.as_fen() / i64::from(order.quantity);
-    usize::try_from(amount.as_fen() / price).expect("no refund is above its order")
+    usize::try_from(amount.as_fen() / price).expect("no refund exceeds its order")
 }
 
 pub(crate) fn change_tickets(state: &mut State, order: OrderId, change: impl FnOnce(&mut [Ticket])) {

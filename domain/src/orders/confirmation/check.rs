@@ -17,23 +17,27 @@ pub(crate) fn check_confirmations(state: &State) -> Result<(), String> {
         let listed = rows.of.get(&(row.msisdn, id)).is_some();
         let ends = state.timers.get(&Timer::new(row.until, TimerKind::ConfirmationLapses(id))).is_some();
         if !listed || !ends {
-            return Err(format!("{id} is asked of nobody, or for ever"));
+            return Err(format!("{id} is not indexed by subscriber, or has no expiry timer"));
         }
         if state.payment(id).is_some() {
-            return Err(format!("{id} is decided, and the subscriber is asked about it"));
+            return Err(format!("{id} is decided, but its confirmation is open"));
         }
         let waits = state.order(order).is_some_and(|order| {
             order.status == OrderStatus::AwaitingConfirmation && order.payment == id && order.amount == row.amount
         });
         if row.serving == state.province && !waits {
-            return Err(format!("{order} does not wait for its subscriber's word"));
+            return Err(format!("{order} is not awaiting confirmation"));
         }
         if !codes.insert((row.msisdn, row.code)) || row.wrong_codes >= WRONG_CODES_MAX {
-            return Err(format!("the code of {id} is worth nothing"));
+            return Err(format!("the code of {id} is invalid"));
         }
         if state.confirmations_of(row.msisdn).count() > OPEN_MAX {
-            return Err(format!("who is to pay {id} is asked about too much at once"));
+            return Err(format!("the payer of {id} has too many open confirmations"));
         }
     }
-    if rows.of.len() == rows.rows.len() { Ok(()) } else { Err("somebody is asked about nothing".into()) }
+    if rows.of.len() == rows.rows.len() {
+        Ok(())
+    } else {
+        Err("the index lists a confirmation that does not exist".into())
+    }
 }

@@ -52,11 +52,11 @@ fn number_change(state: &mut State, changed: Changed) {
 fn to_feed_entry(state: &State, changed: Changed) -> GoodsChange {
     match changed {
         Changed::Sp(id) => {
-            let sp = state.sp(id).expect("an SP is kept");
+            let sp = state.sp(id).expect("SPs are never removed");
             GoodsChange::Sp(NationalSp { id, name: sp.name.clone(), suspended: sp.suspended })
         }
         Changed::Product(id) => {
-            let product = state.product(id).expect("a product is kept");
+            let product = state.product(id).expect("products are never removed");
             if product.status != ProductStatus::Published {
                 return GoodsChange::Gone(id);
             }

@@ -15,17 +15,17 @@ pub(crate) fn check_national_goods(state: &State) -> Result<(), String> {
         }
     }
     if changes.of.len() != changes.by_number.len() {
-        return Err(format!("{} things changed by {} numbers", changes.of.len(), changes.by_number.len()));
+        return Err(format!("{} changed subjects for {} change numbers", changes.of.len(), changes.by_number.len()));
     }
     if state.province.is_national() {
         if copies.upto != 0 || !copies.products.is_empty() || !copies.sps.is_empty() {
-            return Err("the national platform has copies of its own goods".into());
+            return Err("the national platform has copies of its own products".into());
         }
         let on_sale = state.products().filter(|product| product.status == ProductStatus::Published);
         let subjects = on_sale.map(|product| Changed::Product(product.id));
         let mut subjects = subjects.chain(state.sps().map(|sp| Changed::Sp(sp.id)));
         return match subjects.find(|subject| changes.of.get(subject).is_none()) {
-            Some(subject) => Err(format!("{subject:?} is nothing that provinces know of")),
+            Some(subject) => Err(format!("{subject:?} is not a national SP or product")),
             None => Ok(()),
         };
     }

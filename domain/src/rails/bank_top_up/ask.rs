@@ -178,7 +178,7 @@ fn end_bank_top_up(state: &mut State, id: TopUpId, status: BankTopUpStatus) {
 }
 
 fn change_bank_top_up<R>(state: &mut State, id: TopUpId, change: impl FnOnce(&mut BankTopUp) -> R) -> R {
-    let row = state.rails.bank_top_ups.rows.get_mut(&id).expect("a top-up is kept until it is final");
+    let row = state.rails.bank_top_ups.rows.get_mut(&id).expect("a top-up is retained until it is final");
     let result = change(row);
     state.entry.digest.feed(row);
     result

@@ -20,10 +20,10 @@ pub(crate) fn check_bank_top_ups(state: &State, open: &mut BTreeMap<AccountId, u
         let captured = calls.iter().any(|call| call.step == CallStep::Capture && !call.phase.is_final());
         let expected = (status == BankTopUpStatus::Pending, status == BankTopUpStatus::Capturing);
         if (asked, captured) != expected {
-            return Err(format!("{}, is asked for: {asked}, is captured: {captured}", here()));
+            return Err(format!("{}, is requested: {asked}, is captured: {captured}", here()));
         }
         if status.is_final() != row.final_at.is_some() {
-            return Err(format!("{} and its end is {:?}", here(), row.final_at));
+            return Err(format!("{} and its final time is {:?}", here(), row.final_at));
         }
         let is_listed = state.rails.bank_top_ups.open.get(&(row.account, id)).is_some();
         if is_listed == status.is_final() {
@@ -42,13 +42,13 @@ pub(crate) fn check_bank_top_ups(state: &State, open: &mut BTreeMap<AccountId, u
         });
         let times = taken.count();
         if times != usize::from(status == BankTopUpStatus::Credited) {
-            return Err(format!("{} and its money was taken {times} times", here()));
+            return Err(format!("{} and was debited {times} times", here()));
         }
         if row.balance != Money::ZERO && status != BankTopUpStatus::Credited {
             return Err(format!("{} and left a balance of {}", here(), row.balance));
         }
         if calls.iter().any(|call| (call.account, call.amount) != (row.bank, row.amount)) {
-            return Err(format!("{} and another account or amount is called for it", here()));
+            return Err(format!("{} and has a call for another account or amount", here()));
         }
     }
     if listed != state.rails.bank_top_ups.open.len() {

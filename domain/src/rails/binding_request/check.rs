@@ -29,6 +29,6 @@ pub(crate) fn check_binding_requests(state: &State) -> Result<(), String> {
     if open == state.rails.binding_requests.open.len() {
         Ok(())
     } else {
-        Err("a wish is listed that is not there".into())
+        Err("the index lists a binding request that does not exist".into())
     }
 }

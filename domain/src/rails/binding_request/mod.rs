@@ -70,11 +70,11 @@ impl BindingRequestRefusal {
     #[must_use]
     pub const fn text_en(self) -> &'static str {
         match self {
-            Self::CardUnknown => "it has no such card",
+            Self::CardUnknown => "the card is unknown",
             Self::NotTheHolder => "this number is not the card holder's",
-            Self::CardUnusable => "the card can not be used",
-            Self::NotOffered => "it is not offered for this card",
-            Self::NotSaid => "the bank does not say why",
+            Self::CardUnusable => "the card cannot be used",
+            Self::NotOffered => "binding is not offered for this card",
+            Self::NotSaid => "the bank gave no reason",
         }
     }
 }

@@ -270,7 +270,7 @@ fn count_wrong_pin(state: &mut State, msisdn: Msisdn) -> bool {
 }
 
 fn change_recharge<R>(state: &mut State, id: TopUpId, change: impl FnOnce(&mut Recharge) -> R) -> R {
-    let row = state.rails.recharges.rows.get_mut(&id).expect("a top-up is kept until it is final");
+    let row = state.rails.recharges.rows.get_mut(&id).expect("a top-up is retained until it is final");
     let result = change(row);
     state.entry.digest.feed(row);
     result

@@ -27,10 +27,10 @@ pub(crate) fn check_recharges(state: &State, open: &mut BTreeMap<AccountId, u32>
             return Err(format!("{}, is checked: {checking}, is used: {using}", here()));
         }
         if row.pin.as_bytes().is_empty() == checking {
-            return Err(format!("{}, and its PIN is kept or lost", here()));
+            return Err(format!("{}, and its PIN was wiped too early or not at all", here()));
         }
         if status.is_final() != row.final_at.is_some() {
-            return Err(format!("{} and its end is {:?}", here(), row.final_at));
+            return Err(format!("{} and its final time is {:?}", here(), row.final_at));
         }
         let is_listed = rows.open.get(&(row.account, id)).is_some();
         if is_listed == status.is_final() {
@@ -47,7 +47,7 @@ pub(crate) fn check_recharges(state: &State, open: &mut BTreeMap<AccountId, u32>
         let mut calls = state.calls_about(Subject::Recharge(id));
         let in_doubt = calls.any(|call| call.step == CallStep::Capture && call.phase == Phase::Abandoned);
         if status == RechargeStatus::Credited && !used && !in_doubt {
-            return Err(format!("{} and nobody has used its card", here()));
+            return Err(format!("{} and its card was not redeemed", here()));
         }
         if used {
             clearing += i128::from(row.amount.as_fen());
@@ -64,7 +64,7 @@ pub(crate) fn check_recharges(state: &State, open: &mut BTreeMap<AccountId, u32>
     }
     let balance = state.traded(LedgerAccount::RailClearing(RailName::Recharge));
     if balance != clearing {
-        return Err(format!("the recharge platform owes {balance} fen by the books and {clearing} by its rows"));
+        return Err(format!("the recharge platform owes {balance} fen in the ledger and {clearing} in its rows"));
     }
     Ok(())
 }

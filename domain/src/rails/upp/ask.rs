@@ -267,7 +267,7 @@ fn check_upp_number(state: &State, msisdn: Msisdn) -> Result<(), Refusal> {
 }
 
 fn upp_payment<'a>(state: &'a State, row: &UppOrder) -> &'a Payment {
-    state.payment(row.payment).expect("a payment is kept with its order")
+    state.payment(row.payment).expect("a payment is retained with its order")
 }
 
 fn upp_outcome(state: &State, number: UppNumber) -> Outcome {

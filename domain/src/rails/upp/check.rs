@@ -35,15 +35,15 @@ pub(crate) fn check_upp(state: &State) -> Result<(), String> {
             return Err(format!("{}, and the UPP has reversed it", here()));
         }
         if row.asked.as_ref().map(|asked| asked.amount) != payment.order.map(|_| payment.amount) {
-            return Err(format!("{}, of {}, and was asked for {:?}", here(), payment.amount, row.asked));
+            return Err(format!("{}, of {}, and the request was {:?}", here(), payment.amount, row.asked));
         }
         if (row.wait == UppWait::Open) != (status == PaymentStatus::Pending) {
-            return Err(format!("{}, and for its end the UPP waits: {:?}", here(), row.wait));
+            return Err(format!("{}, and its notification status is: {:?}", here(), row.wait));
         }
         if let UppWait::Told(effect) = row.wait
             && effect > state.outbox.last_effect
         {
-            return Err(format!("{}, and the UPP is told by nothing", here()));
+            return Err(format!("{}, and no effect notifies the UPP", here()));
         }
         let refunds: Vec<_> = row.refunds.iter().map(|(_, refund)| *refund).collect();
         if !refunds.iter().eq(payment.refunds.iter().map(|(refund, _)| refund)) {
@@ -55,7 +55,7 @@ pub(crate) fn check_upp(state: &State) -> Result<(), String> {
     }
     let balance = -state.traded(LedgerAccount::DueToUpp);
     if balance != owed {
-        return Err(format!("the UPP is owed {balance} fen by the books and {owed} by its orders"));
+        return Err(format!("the UPP is owed {balance} fen in the ledger and {owed} in its orders"));
     }
     Ok(())
 }

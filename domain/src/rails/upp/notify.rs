@@ -9,7 +9,7 @@ use crate::state::effect::Effect;
 /// Queues the result notification for a payment that is no longer pending, if it belongs to a UPP order.
 pub(crate) fn tell_upp(state: &mut State, payment: PaymentId) {
     let Some(number) = state.rails.upp.numbers.get(&payment).copied() else { return };
-    let end = match state.payment(payment).expect("a payment is kept with its order").status {
+    let end = match state.payment(payment).expect("a payment is retained with its order").status {
         PaymentStatus::Declined(refusal) => UppEnd::Declined(refusal),
         PaymentStatus::Reversed => UppEnd::Reversed,
         _ => UppEnd::Paid,

@@ -18,15 +18,15 @@ pub(crate) fn check_admissions(state: &State) -> Result<(), String> {
             AdmissionStatus::Admitted { sp, by, .. } => {
                 admitted += 1;
                 if state.sp(*sp).is_none() || state.sps.admissions.of_sp.get(sp) != Some(&id) {
-                    return Err(format!("{id} is admitted as {sp}, which is not there"));
+                    return Err(format!("{id} is admitted as {sp}, which does not exist"));
                 }
                 by
             }
         };
         if *by == row.by {
-            return Err(format!("{id} was asked for and decided by one person"));
+            return Err(format!("{id} was submitted and decided by the same user"));
         }
     }
     let known = state.sps.admissions.of_sp.len();
-    if known == admitted { Ok(()) } else { Err(format!("{known} SPs came by {admitted} applications")) }
+    if known == admitted { Ok(()) } else { Err(format!("{known} SPs for {admitted} admitted applications")) }
 }

@@ -8,15 +8,15 @@ pub(crate) fn check_sp_events(state: &State) -> Result<(), String> {
     for (id, number) in state.sps.events.notices.iter() {
         let sp = match state.effect(*id).map(|row| &row.effect) {
             Some(Effect::DeliveryNotice { sp, .. } | Effect::CancelNotice { sp, .. }) => *sp,
-            other => return Err(format!("event {number} is told by {other:?}")),
+            other => return Err(format!("event {number} is linked to {other:?}")),
         };
         if *number == 0 || *number > state.last_sp_event(sp) {
-            return Err(format!("a notice is about event {number} of {sp}, the last is {}", state.last_sp_event(sp)));
+            return Err(format!("a webhook refers to event {number} of {sp}, the last is {}", state.last_sp_event(sp)));
         }
     }
     for (sp, number) in state.sps.events.last.iter() {
         if state.sp(*sp).is_none() || *number == 0 {
-            return Err(format!("{sp} was told {number} events and is not there"));
+            return Err(format!("{sp} has {number} events but does not exist"));
         }
     }
     Ok(())

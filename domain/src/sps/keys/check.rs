@@ -12,7 +12,7 @@ pub(crate) fn check_sp_keys(state: &State) -> Result<(), String> {
     let mut count = BTreeMap::<SpId, usize>::new();
     for ((sp, id), key) in state.sps.keys.rows.iter() {
         if state.sp(*sp).is_none() {
-            return Err(format!("the key {id} is nobody's: {sp}"));
+            return Err(format!("the key {id} belongs to the unknown SP {sp}"));
         }
         let wiped = matches!(&key.material, SpKeyMaterial::Secret(sealed) if sealed.as_bytes().is_empty());
         let kept =

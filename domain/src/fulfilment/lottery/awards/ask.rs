@@ -109,7 +109,7 @@ pub(crate) fn ask_award(state: &mut State, command: &AskAward) -> Result<Outcome
         return Err(Refusal::SpSuspended);
     }
     let order = state.retained_order(command.order).ok_or(Refusal::OrderNotFound)?;
-    let terms = state.terms_of(order).expect("a product that was sold is kept");
+    let terms = state.terms_of(order).expect("a product that was sold is retained");
     let is_bet = terms.application == Application::Lottery && order.sp == command.sp && order.msisdn == command.msisdn;
     if !is_bet || order.status != OrderStatus::Delivered || order.refund_pending.is_positive() {
         return Err(Refusal::NotABet);

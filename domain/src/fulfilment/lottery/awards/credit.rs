@@ -160,7 +160,7 @@ pub(crate) fn accept_prize(state: &mut State, command: &CreditAward) -> Result<(
 
 /// Pays a waiting prize if an account can accept it, and schedules a retry otherwise.
 fn pay_prize(state: &mut State, id: AwardId) {
-    let prize = state.prize(id).expect("a prize that waits is kept").clone();
+    let prize = state.prize(id).expect("a waiting prize is retained").clone();
     assert!(prize.status == PrizeStatus::Waiting, "only a waiting prize can be paid: {prize:?}");
     match select_destination(state, &prize) {
         Destination::Wait(waits) => {
@@ -253,7 +253,7 @@ pub(crate) fn prize_credited(state: &mut State, id: AwardId, call: &Call) {
 /// Marks a prize as paid, as shown by a response or the provider's file, and notifies the winner. The caller has posted
 /// it.
 pub(crate) fn prize_is_paid(state: &mut State, id: AwardId, call: &Call) {
-    let order = state.prize(id).expect("a prize is kept while it has calls").order;
+    let order = state.prize(id).expect("a prize is retained while it has calls").order;
     change_prize(state, id, |prize| prize.status = PrizeStatus::Paid(call.account));
     accounting::call_charged(state, call);
     let kind = state.account(call.account).expect("an account is never removed").kind;
@@ -288,7 +288,8 @@ pub(crate) fn prize_not_credited(state: &mut State, id: AwardId, call: &Call) {
     }
     movement::post(state, reason, returning, LedgerAccount::AwardsWaiting, amount);
     let kind = state.account(account).expect("an account is never removed").kind;
-    state.lottery.awards.prizes.get_mut(&id).expect("a prize is kept until it is paid").declined[kind as usize] = true;
+    state.lottery.awards.prizes.get_mut(&id).expect("a prize is retained until it is paid").declined[kind as usize] =
+        true;
     prize_waits_again(state, id);
 }
 
@@ -309,7 +310,7 @@ pub(crate) fn prize_due(state: &mut State, id: AwardId) {
 
 /// Sets a prize's retry timer; zero cancels it.
 fn schedule_retry(state: &mut State, id: AwardId, at: LogTime) {
-    let row = state.lottery.awards.prizes.get_mut(&id).expect("a prize that waits is kept");
+    let row = state.lottery.awards.prizes.get_mut(&id).expect("a waiting prize is retained");
     let before = std::mem::replace(&mut row.next_at, at);
     if before != LogTime(0) {
         state.timers.remove(&Timer::new(before, TimerKind::PrizeDue(id)));
@@ -320,7 +321,7 @@ fn schedule_retry(state: &mut State, id: AwardId, at: LogTime) {
 }
 
 fn change_prize(state: &mut State, id: AwardId, change: impl FnOnce(&mut Prize)) {
-    let row = state.lottery.awards.prizes.get_mut(&id).expect("a prize is kept until it is paid");
+    let row = state.lottery.awards.prizes.get_mut(&id).expect("a prize is retained until it is paid");
     change(row);
     let row = row.clone();
     state.entry.digest.feed(&row);

@@ -74,7 +74,7 @@ impl AwardPolicy {
         }
         let parts = i128::from(prize.as_fen()) * i128::from(self.tax_ppm);
         let fen = (parts + MILLION / 2) / MILLION;
-        Money::fen(i64::try_from(fen).expect("a tax is no more than its prize"))
+        Money::fen(i64::try_from(fen).expect("the tax does not exceed the prize"))
     }
 
     fn is_valid(&self) -> bool {
