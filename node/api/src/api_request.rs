@@ -1,4 +1,4 @@
-//! An API request, read whole and bounded; not yet parsed.
+//! The extractor for API requests: reads the whole body within its size limit, without parsing it.
 
 use std::str::FromStr;
 
@@ -23,12 +23,12 @@ use crate::access::credential::Credential;
 use crate::api_state::ApiState;
 use crate::path_limits;
 
-/// One caller's request.
+/// An API request with its body and authenticated caller.
 pub(crate) struct ApiRequest {
     pub(crate) parts: Parts,
     pub(crate) body: Bytes,
     params: Vec<(String, String)>,
-    /// [`Caller::ANYBODY`] where nothing was proved.
+    /// [`Caller::ANYBODY`] if the caller is anonymous.
     pub(crate) caller: Caller,
 }
 
@@ -37,7 +37,6 @@ impl FromRequest<ApiState> for ApiRequest {
 
     async fn from_request(request: Request, api: &ApiState) -> Result<Self, Problem> {
         let (mut parts, body) = request.into_parts();
-        // Only paths with placeholders are worth copying.
         let params = match RawPathParams::from_request_parts(&mut parts, &()).await {
             Ok(params) => params.iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
             Err(_) => return Err(Problem::detailed(EdgeCode::InvalidId, "the path is not UTF-8")),
@@ -49,7 +48,7 @@ impl FromRequest<ApiState> for ApiRequest {
         } else {
             Bytes::new()
         };
-        // The door or a page of this node has found out who asks; nobody else can put a value there.
+        // Only the access middleware and the portal can insert this extension.
         let known = parts.extensions.remove::<Caller>();
         let credential = parts.extensions.get::<Credential>().copied();
         let mut call = Self { parts, body, params, caller: known.unwrap_or(Caller::ANYBODY) };
@@ -62,15 +61,15 @@ impl FromRequest<ApiState> for ApiRequest {
 }
 
 impl ApiRequest {
-    /// A request without placeholders in its path.
+    /// Creates a request without path parameters.
     pub(super) const fn new(parts: Parts, body: Bytes, caller: Caller) -> Self {
         Self { parts, body, params: Vec::new(), caller }
     }
 
-    /// The SP that has signed this request.
+    /// Returns the SP that signed this request.
     ///
     /// # Errors
-    /// [`Fault::Missing`] where the route does not ask for a signature.
+    /// [`Fault::Missing`] if the route does not require an SP's signature.
     pub(super) fn sp(&self) -> Result<SpId, Problem> {
         match self.caller.who {
             Who::Sp(sp) => Ok(sp),
@@ -86,34 +85,34 @@ impl ApiRequest {
         &self.parts.headers
     }
 
-    /// Path and query.
+    /// Returns the path and query.
     pub(crate) fn target(&self) -> &str {
         self.parts.uri.path_and_query().map_or("/", |target| target.as_str())
     }
 
-    /// The caller's request id.
+    /// Returns the idempotency key.
     pub(crate) fn key(&self) -> Result<RequestKey, Problem> {
         RequestKey::read(self.headers())
     }
 
-    /// The request as an operation takes it: who asks, and under which id.
+    /// Returns the caller together with the request id, for proposing a command.
     pub(crate) fn request(&self, key: RequestKey, ask: &impl Serialize) -> CallerRequest {
         CallerRequest::new(self.caller.clone(), self.request_id(key, ask))
     }
 
-    /// The id of the request, with a digest of what was understood.
+    /// Returns the request id: the idempotency key with a digest of the parsed request.
     pub(super) fn request_id(&self, key: RequestKey, ask: &impl Serialize) -> RequestId {
         key.with_content(self.method().as_str(), self.target(), ask)
     }
 
-    /// The body, which must be one JSON object.
+    /// Parses the body, which must be one JSON object.
     pub(crate) fn json<'a, T: Deserialize<'a>>(&'a self) -> Result<T, Problem> {
         self.media_type("application/json")?;
         let given = self.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
         let parameters = given.split(';').skip(1).filter_map(|parameter| parameter.split_once('='));
         let charset =
             parameters.filter(|(name, _)| name.trim().eq_ignore_ascii_case("charset")).map(|(_, label)| label);
-        // Letters in another encoding would be read as other letters.
+        // Another encoding would be decoded as the wrong characters.
         let is_utf8 =
             |label: &str| ["utf-8", "utf8", "us-ascii", "ascii"].iter().any(|known| label.eq_ignore_ascii_case(known));
         if charset.map(|label| label.trim().trim_matches(['"', '\''])).any(|label| !is_utf8(label)) {
@@ -122,7 +121,7 @@ impl ApiRequest {
         json::parse(&self.body)
     }
 
-    /// The body must be of this type and not compressed.
+    /// Checks that the body has this media type and is not compressed.
     pub(crate) fn media_type(&self, wanted: &'static str) -> Result<(), Problem> {
         let refuse = |field: &'static str| {
             Err(Problem::field(EdgeCode::UnsupportedMediaType, field, format!("only {wanted} is taken, uncompressed")))
@@ -132,7 +131,7 @@ impl ApiRequest {
         if !given.eq_ignore_ascii_case(wanted) {
             return refuse("content-type");
         }
-        // `identity` says that nothing was done to it.
+        // `identity` means no encoding.
         let encodings = self.headers().get_all(CONTENT_ENCODING);
         if encodings.into_iter().any(|encoding| !encoding.as_bytes().eq_ignore_ascii_case(b"identity")) {
             return refuse("content-encoding");
@@ -140,7 +139,7 @@ impl ApiRequest {
         Ok(())
     }
 
-    /// The body must be empty, or an empty JSON object as some clients can not help sending.
+    /// Checks that the body is empty or `{}`, which some clients always send.
     pub(crate) fn no_body(&self) -> Result<(), Problem> {
         #[derive(Deserialize)]
         #[serde(deny_unknown_fields)]
@@ -151,36 +150,36 @@ impl ApiRequest {
         self.json::<Nothing>().map(|Nothing {}| ())
     }
 
-    /// The query parameters, each of which must be one of `known` and given once.
+    /// Parses the query parameters. Each must be one of `known` and appear once.
     pub(crate) fn query(&self, known: &'static [&'static str]) -> Result<Query, Problem> {
         Query::read(self.parts.uri.query().unwrap_or_default(), known)
     }
 
-    /// A placeholder of the path.
+    /// Returns a path parameter.
     pub(super) fn param(&self, name: &'static str) -> &str {
         self.params.iter().find(|(known, _)| known == name).map_or("", |(_, value)| value)
     }
 
-    /// The identity in the path.
+    /// Parses the `id` path parameter.
     pub(crate) fn id<T: FromStr<Err = IdError>>(&self) -> Result<T, Problem> {
         field::id("id", self.param("id"))
     }
 
-    /// The subscriber number in the path.
+    /// Parses the `msisdn` path parameter.
     pub(crate) fn msisdn(&self) -> Result<Msisdn, Problem> {
         field::msisdn("msisdn", self.param("msisdn"))
     }
 
-    /// The province whose node passed this request on.
+    /// Returns the province that forwarded this request.
     pub(crate) fn forwarded_by(&self) -> Option<ProvinceId> {
         self.headers().get(mpss_routing::wire::FORWARDED_HEADER)?.to_str().ok()?.parse().ok()
     }
 
-    /// True when another node passed this request on; it is not passed on again.
+    /// Returns `true` if another node forwarded this request. It is not forwarded again.
     pub(crate) fn is_forwarded(&self) -> bool {
         self.headers().contains_key(mpss_routing::wire::FORWARDED_HEADER)
     }
 }
 
-/// Result of a handler.
+/// The result of a handler.
 pub(crate) type Answer = Result<axum::response::Response, Problem>;

@@ -26,31 +26,31 @@ use crate::node::daily_sales::Recent;
 use crate::node::leader::LeaderLink;
 use crate::products::national_cache::NationalGoods;
 
-/// The text of `/metrics`.
+/// A function that renders the body of `/metrics`.
 pub type MetricsText = Arc<dyn Fn() -> String + Send + Sync>;
 
-/// Questions that wait for an order to end at most; more are answered at once.
+/// The maximum number of long-polling requests. Further ones return immediately.
 const WAITS_MAX: usize = 4_096;
 
 /// Limits of the public API.
 #[derive(Clone)]
 pub struct HttpOptions {
-    /// Requests being worked on at most; more are answered 503 at once.
+    /// The maximum number of requests in flight. Further ones get 503 immediately.
     pub requests_in_flight_max: usize,
-    /// Largest body in bytes, save for the number plan.
+    /// The default body size limit, in bytes. File and batch endpoints have their own.
     pub body_bytes_max: usize,
-    /// A body must have come within this time.
+    /// The timeout for receiving a body.
     pub body_deadline: Duration,
-    /// A request must have been answered within this time.
+    /// The timeout for producing a response.
     pub request_deadline: Duration,
-    /// Requests a second for one subscriber on average; 0 for no bound.
+    /// The average rate limit for one subscriber, in requests per second; 0 for none.
     pub subscriber_requests_per_second: u32,
-    /// The text of `/metrics`.
+    /// Renders the body of `/metrics`.
     pub metrics_text: MetricsText,
 }
 
 impl HttpOptions {
-    /// The bounds that the settings name.
+    /// Creates the options from the settings.
     #[must_use]
     pub fn new(settings: &DoorSettings, metrics_text: MetricsText) -> Self {
         Self {
@@ -80,21 +80,21 @@ pub(crate) struct ApiParts {
     pub(crate) context: Context,
     pub(crate) home: Home,
     pub(crate) serving: Serving,
-    /// Hears what subscribers send by text.
+    /// Handles inbound SMS.
     pub(crate) words: Words,
-    /// Answers calls.
+    /// Handles IVR calls.
     pub(crate) calls: Calls,
     pub(crate) options: HttpOptions,
     pub(crate) goods: NationalGoods,
     pub(crate) leader: LeaderLink,
     pub(crate) waits: InFlight,
     pub(crate) in_flight: InFlight,
-    /// The OpenAPI document as it is served.
+    /// The serialized OpenAPI document.
     pub(crate) document: Bytes,
-    /// Signatures of SPs that were taken.
+    /// The nonces of accepted SP signatures, for replay protection.
     pub(crate) nonces: Nonces,
     pub(crate) sp_rates: Rates,
-    /// The day's business, as the status page showed it last.
+    /// The cached sales totals of the status page.
     pub(crate) today: Recent,
     pub(crate) staff: Staff,
     pub(super) caller_rates: CallerRates,
@@ -134,39 +134,39 @@ impl ApiState {
 }
 
 impl ApiParts {
-    /// The province of this node.
+    /// Returns the province of this node.
     pub(crate) fn here(&self) -> ProvinceId {
         self.context.province
     }
 
-    /// The wall clock, for what a question shows; changes go by log time.
+    /// Returns the wall clock time, for reads. Writes use log time.
     pub(crate) fn wall(&self) -> LogTime {
         LogTime(self.context.seams.clock.wall_ms())
     }
 
-    /// The time on callers' clocks, in ms since 1970: what their signatures and calls are dated by.
+    /// Returns the real time in ms since the Unix epoch, which callers use to date signatures and calls.
     pub(crate) fn real_ms(&self) -> u64 {
         self.context.seams.clock.real_ms()
     }
 
-    /// Lets a request for one subscriber or account in, or tells it to slow down.
+    /// Counts a request against the rate limit of one subscriber or account.
     pub(crate) fn admit(&self, whose: u64) -> Result<(), Problem> {
         self.rates.admit(whose, self.context.seams.clock.monotonic())
     }
 
-    /// The province that must be asked instead of this one.
+    /// Returns `province` if it is not this node's province.
     pub(crate) fn elsewhere(&self, province: Option<ProvinceId>) -> Option<ProvinceId> {
         province.filter(|province| *province != self.here())
     }
 
-    /// The home of one of our numbers when it is not here. A number that is not ours, or not known,
-    /// is left to this province's rules, so that the refusal is remembered with the request.
+    /// Returns the home province of one of our numbers, if it is another province. An unknown number or another
+    /// operator's is handled here, so that the refusal is stored under the idempotency key.
     pub(crate) fn home_elsewhere(&self, msisdn: Msisdn) -> Result<Option<ProvinceId>, Problem> {
         let home = self.belonging(msisdn)?.filter(|belonging| belonging.operator == Operator::ChinaTelecom);
         Ok(self.elsewhere(home.map(|belonging| belonging.home)))
     }
 
-    /// Where a number belongs, whoever serves it: one that was ported to another operator stays at home.
+    /// Looks up a number in the number plan. A number ported to another operator keeps its home province.
     pub(super) fn belonging(&self, msisdn: Msisdn) -> Result<Option<Belonging>, Problem> {
         let wall = self.wall();
         let belonging = self.context.replica.read(|state| {
@@ -176,7 +176,7 @@ impl ApiParts {
         belonging.ok_or_else(|| Problem::detailed(EdgeCode::Unavailable, "no number plan is in force yet"))
     }
 
-    /// Proposes a change that needs no password. A refusal is a problem.
+    /// Proposes a command that needs no password, and converts a refusal to a problem.
     pub(crate) async fn propose(&self, request: CallerRequest, verb: Verb) -> Result<Reply, Problem> {
         let reply = self.context.propose(&request, verb).await?;
         Ok(accepted(reply)?)

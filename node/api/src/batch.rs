@@ -1,7 +1,7 @@
-//! Batches: many requests of one kind in one, each with its own request id and its own short result.
+//! Batch endpoints: many requests of one kind, each with its own idempotency key and result.
 //!
-//! A line is the request that it stands for. It has the same id, counts against the same rates and is refused for the same
-//! reasons, so one whose outcome is unknown may be sent again alone or in any other batch.
+//! A line behaves like the single request: it has the same request id, counts against the same rate limits and is
+//! refused for the same reasons. A line with an unknown outcome can therefore be retried alone or in any batch.
 
 use std::collections::BTreeMap;
 
@@ -22,18 +22,18 @@ use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
 const LINES_MAX: usize = 1_000;
-/// Lines that are under way at once: a full log entry.
+/// The number of lines processed concurrently: one full log entry.
 const LINES_AT_ONCE: usize = 256;
 
-/// Declares the schema of a batch whose lines have this body. It is only described: each line is read by itself, so that
-/// a bad one refuses no other.
+/// Declares the OpenAPI schema of a batch with this line body. The types are not used for parsing: each line is parsed
+/// separately, so that an invalid one does not affect the others.
 macro_rules! described {
     ($batch:ident of $line:ident with $body:ident) => {
-        /// Requests, each with a result of its own.
+        /// A batch of requests, each with its own result.
         #[derive(utoipa::ToSchema, serde::Serialize)]
         #[serde(deny_unknown_fields)]
         struct $batch<'a> {
-            /// Those about one subscriber are decided in this order.
+            /// The requests. Those for the same subscriber are processed in order.
             #[schema(min_items = 1, max_items = 1000)]
             requests: Vec<$line<'a>>,
         }
@@ -42,10 +42,10 @@ macro_rules! described {
         #[derive(utoipa::ToSchema, serde::Serialize)]
         #[serde(deny_unknown_fields)]
         struct $line<'a> {
-            /// Its idempotency key, as the same request alone has it in its header.
+            /// The idempotency key, as in the header of a single request.
             #[schema(pattern = "^[!-~]{1,64}$", example = "c2b7-0017")]
             request_id: &'a str,
-            /// Its body.
+            /// The body of the single request.
             body: $body<'a>,
         }
     };
@@ -71,30 +71,30 @@ struct LineAsk<'a> {
 /// One line of a batch.
 pub(super) struct Line<'a> {
     batch: &'a ApiRequest,
-    /// Path of the request that it stands for.
+    /// The path of the equivalent single request.
     path: &'static str,
     ask: &'a LineAsk<'a>,
     key: RequestKey,
 }
 
 impl<'a> Line<'a> {
-    /// Its body.
+    /// Parses the line's body.
     pub(super) fn json<T: Deserialize<'a>>(&self) -> Result<T, Problem> {
         json::parse(self.ask.body.get().as_bytes())
     }
 
-    /// As [`ApiRequest::sp`].
+    /// Like [`ApiRequest::sp`].
     pub(super) fn sp(&self) -> Result<SpId, Problem> {
         self.batch.sp()
     }
 
-    /// As [`ApiRequest::request`]; an SP's ids are its own.
+    /// Like [`ApiRequest::request`]. Each SP has its own namespace of idempotency keys.
     pub(super) fn request(&self, ask: &impl Serialize) -> CallerRequest {
         let key = self.sp().map_or(self.key, |sp| self.key.of_sp(sp));
         CallerRequest::new(self.batch.caller.clone(), key.with_content("POST", self.path, ask))
     }
 
-    /// The line as a request of its own, to be passed on.
+    /// Returns the line as a single request, for forwarding.
     pub(super) fn alone(&self) -> ApiRequest {
         let (mut parts, ()) = Request::post(self.path).body(()).expect("a path of ours").into_parts();
         parts.headers = HeaderMap::clone(self.batch.headers());
@@ -105,11 +105,11 @@ impl<'a> Line<'a> {
     }
 }
 
-/// What a request has made.
+/// A short description of an accepted request.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Taken)]
 pub(crate) struct Taken {
-    /// The order; of an award, its bet.
+    /// The order. For an award, the order of the bet.
     #[schema(value_type = String, example = "O20260101120000000-44-00001")]
     pub(super) order_id: Shown<OrderId>,
     /// The award.
@@ -123,13 +123,13 @@ pub(crate) struct Taken {
     pub(super) log_index: u64,
 }
 
-/// What a line has come to.
+/// The outcome of one line.
 #[derive(Debug)]
 pub(super) enum Decided {
-    /// With true, the first answer again.
+    /// The flag is `true` for a replayed response.
     Taken(Taken, bool),
     Refused(Problem),
-    /// The problem document of the province that it was passed on to.
+    /// The problem document of the province that the line was forwarded to.
     RefusedElsewhere(Box<RawValue>),
 }
 
@@ -143,18 +143,18 @@ impl Decided {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = BatchResult)]
 struct LineBody<'a> {
-    /// As it was sent.
+    /// The line's idempotency key.
     #[schema(example = "c2b7-0017")]
     request_id: &'a str,
-    /// What it has made.
+    /// The result, if the request was accepted.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Taken, required = false)]
     taken: Option<Taken>,
-    /// True when it was taken before, and this is the first answer again.
+    /// True if the request was accepted earlier and this result is a replay.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     replayed: bool,
-    /// What the same request alone would be answered with. With `status` 504 its outcome is unknown: send it again.
+    /// The error that the single request would return. With `status` 504 the outcome is unknown: retry the request.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = mpss_http::problem::ProblemBody<'static>, required = false)]
     problem: Option<Box<RawValue>>,
@@ -164,31 +164,31 @@ struct LineBody<'a> {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = BatchResults)]
 pub(crate) struct BatchBody<'a> {
-    /// Number of requests that were taken.
+    /// Number of accepted requests.
     taken: usize,
-    /// Number of those with a problem.
+    /// Number of requests with a problem.
     problems: usize,
-    /// One for each request, in their order.
+    /// One result per request, in request order.
     results: Vec<LineBody<'a>>,
 }
 
 /// The kind of request that a batch holds.
 pub(super) trait Kind {
-    /// Path of such a request alone.
+    /// The path of the single request.
     const PATH: &'static str;
-    /// A line that is understood.
+    /// A validated line.
     type Ask: Send;
 
-    /// Reads a line, and says which subscriber it is about.
+    /// Validates a line and returns the subscriber that it concerns.
     fn read(api: &ApiState, line: &Line<'_>) -> Result<(Msisdn, Self::Ask), Problem>;
 
-    /// Has it done.
+    /// Executes a validated line.
     fn decide(api: &ApiState, ask: Self::Ask) -> impl Future<Output = Result<Decided, Problem>> + Send;
 }
 
-/// Answers a batch. What is not decided when the time of a request is nearly over is told to come again.
+/// Handles a batch. Lines that are unfinished shortly before the request timeout get a retryable error.
 pub(super) async fn answer<K: Kind>(api: &ApiState, call: &ApiRequest) -> Answer {
-    // The lines are known again by their own ids; the key of the whole is checked like any other.
+    // Lines are deduplicated by their own keys, so the batch's key is only validated.
     call.key()?;
     let BatchAsk { requests } = call.json()?;
     if !(1..=LINES_MAX).contains(&requests.len()) {
@@ -200,7 +200,7 @@ pub(super) async fn answer<K: Kind>(api: &ApiState, call: &ApiRequest) -> Answer
     for (place, ask) in requests.iter().enumerate() {
         let read = RequestKey::parse(ask.request_id.as_str().as_bytes())
             .map_err(|problem| problem.blaming("request_id"))
-            // The door has counted the first.
+            // The access middleware has already counted the first line.
             .and_then(|key| if place == 0 { Ok(key) } else { api.admit_further(call).map(|()| key) })
             .and_then(|key| K::read(api, &Line { batch: call, path: K::PATH, ask, key }));
         results.push(Decided::Refused(match read {
@@ -229,7 +229,8 @@ pub(super) async fn answer<K: Kind>(api: &ApiState, call: &ApiRequest) -> Answer
     Ok(response::found(&BatchBody { taken, problems: results.len() - taken, results }))
 }
 
-/// `results` says at every moment what may be told of each line: not begun, unknown, or its end.
+/// Executes one subscriber's lines in order. `results` is accurate if the future is cancelled: not started, unknown or
+/// final.
 async fn one_by_one<K: Kind>(api: &ApiState, lines: Vec<(usize, K::Ask)>, results: &Mutex<Vec<Decided>>) {
     for (place, ask) in lines {
         results.lock()[place] = Decided::Refused(EdgeCode::OutcomeUnknown.into());

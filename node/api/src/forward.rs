@@ -1,4 +1,4 @@
-//! Request forwarding to the province that the request belongs to: as it came, once.
+//! Forwarding of a request to the province that owns its record. A request is forwarded unchanged and at most once.
 
 use axum::body::Body;
 use axum::http::header::{CONTENT_ENCODING, CONTENT_TYPE, LOCATION, RETRY_AFTER};
@@ -18,10 +18,10 @@ use mpss_routing::{PeerCall, PeerReply};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiParts;
 
-/// Headers of a request that mean something to the other province.
+/// The request headers that are forwarded.
 static REQUEST_HEADERS: [HeaderName; 6] =
     [CONTENT_TYPE, CONTENT_ENCODING, IDEMPOTENCY_KEY, PREFER, TRACEPARENT, HeaderName::from_static("mpss-signature")];
-/// Headers of its answer that mean something to the caller.
+/// The response headers that are returned to the caller.
 static ANSWER_HEADERS: [HeaderName; 6] = [CONTENT_TYPE, LOG_INDEX, REPLAYED, RETRY_AFTER, NOT_DONE, LOCATION];
 
 impl ApiParts {
@@ -31,16 +31,16 @@ impl ApiParts {
     /// body to decide, so that the body is parsed once.
     pub(crate) async fn forward(&self, call: &ApiRequest, to: ProvinceId) -> Answer {
         if call.is_forwarded() {
-            // Two provinces disagree about the number plan: whoever asked looks it up again.
+            // The two provinces have different number plans. The caller retries.
             return Err(Refusal::NotHome.into());
         }
         answer(self.reply_of(call, to, None).await?)
     }
 
-    /// Forwards the request to another province, with one more header when given.
+    /// Forwards the request, optionally with one more header, and returns the raw reply.
     ///
     /// # Errors
-    /// When it does not answer.
+    /// Returns a problem if the caller is staff or the province does not respond.
     pub(super) async fn reply_of(
         &self,
         call: &ApiRequest,
@@ -68,7 +68,7 @@ impl ApiParts {
 
 pub(super) fn answer(reply: PeerReply) -> Answer {
     let mut response = Response::new(Body::from(reply.body));
-    // A status that is none came from something that is not one of our nodes.
+    // An invalid status cannot have come from one of our nodes.
     *response.status_mut() = StatusCode::from_u16(reply.status)
         .map_err(|_| Problem::detailed(EdgeCode::OutcomeUnknown, "the other province's answer was not understood"))?;
     for (name, value) in reply.headers {

@@ -34,13 +34,13 @@ pub struct InProcessClient {
 pub struct ApiProblem {
     /// The HTTP status.
     pub status: u16,
-    /// Stable name.
+    /// The stable error code.
     pub code: String,
-    /// In English.
+    /// The message in English.
     pub detail: String,
-    /// In Chinese.
+    /// The message in Chinese.
     pub detail_zh: String,
-    /// The field to blame.
+    /// The field that caused the error.
     #[serde(default)]
     pub field: Option<String>,
 }
@@ -68,7 +68,7 @@ impl InProcessClient {
         Self { state, router, caller: Caller::ANYBODY }
     }
 
-    /// The same client, asking for this caller.
+    /// Returns a client that sends requests as `caller`.
     #[must_use]
     pub fn as_caller(&self, caller: Caller) -> Self {
         Self { caller, ..self.clone() }
@@ -107,7 +107,7 @@ impl InProcessClient {
         Ok(response)
     }
 
-    /// Proves who a subscriber of this province is. Gives the number, and the version of the password that was right.
+    /// Authenticates a subscriber of this province. Returns the phone number and the version of the password.
     pub async fn sign_in(&self, msisdn: &str, password: &str) -> Result<(Msisdn, u32), ApiProblem> {
         let (msisdn, password) = (field::msisdn("msisdn", msisdn)?, field::password("payment_password", password)?);
         self.state.admit(msisdn.number())?;
@@ -118,13 +118,13 @@ impl InProcessClient {
         Ok((msisdn, version))
     }
 
-    /// Judges the credentials of staff.
+    /// Returns the service that verifies staff credentials.
     #[must_use]
     pub fn staff(&self) -> &Staff {
         &self.state.staff
     }
 
-    /// Counts an attempt to sign in, against the same rates as the API's.
+    /// Counts a sign-in attempt against the same rate limits as the API.
     ///
     /// # Errors
     /// `too_many_requests`.
@@ -132,24 +132,24 @@ impl InProcessClient {
         Ok(self.state.admit_sign_in(name, address)?)
     }
 
-    /// A linearizable read of the state.
+    /// Performs a linearizable read of the state.
     pub async fn look<R: Send>(&self, look: impl Fn(&mpss_domain::State) -> R + Send + Sync) -> Result<R, ApiProblem> {
         let found = self.state.context.replica.read_linearizable(look).await;
         found.map_err(|error| Problem::from(RequestError::from(error)).into())
     }
 }
 
-/// Decodes the body of an answer.
+/// Decodes the body of a response.
 async fn decode<T: DeserializeOwned>(response: Response) -> Result<T, ApiProblem> {
     let status = response.status();
     if response.headers().get(LOCATION).is_some_and(|location| location.as_bytes().starts_with(b"/v1/acts/")) {
-        // A page must not go on as if it were done.
+        // A page must not treat a pending approval as success.
         return Err(EdgeCode::AwaitsApproval.into());
     }
     let body = response.into_body().collect().await.map(|body| body.to_bytes()).unwrap_or_default();
     let unclear = |error: serde_json::Error| {
         tracing::error!(%error, %status, "an answer of the callers' interface was not understood");
-        // The change may have been made: nothing may claim that it was not.
+        // The change may have been applied, so do not report a failure.
         ApiProblem::from(EdgeCode::OutcomeUnknown)
     };
     if status.is_success() {

@@ -1,4 +1,4 @@
-//! IVR (interactive voice response) calls, brought step by step by voice gateways.
+//! The endpoint through which voice gateways process IVR (interactive voice response) calls, one step per request.
 
 use axum::body::Body;
 use axum::extract::State;
@@ -30,16 +30,16 @@ pub(super) fn routes() -> Vec<Route> {
     vec![route!(step, Credential::VoiceGateway)]
 }
 
-/// Letters of a call's name at most.
+/// The maximum length of a call id, in bytes.
 const CALL_BYTES_MAX: usize = 64;
-/// Digits of the number that was dialled at most.
+/// The maximum length of the dialled number.
 const CALLED_DIGITS_MAX: usize = 20;
-/// Keys in one entry at most; more than any entry takes.
+/// The maximum number of keys in one entry, which is more than any prompt needs.
 const KEYS_MAX: usize = 32;
-/// Largest time by which the gateway's clock may be ahead of ours, in ms.
+/// The maximum time by which the gateway's clock may be ahead of ours, in ms.
 const AHEAD_MS: u64 = 5 * 60_000;
 
-/// Content type of a document-driven gateway's forms.
+/// The content type of the forms that VoiceXML gateways submit.
 const FORM: &str = "application/x-www-form-urlencoded";
 const FORM_FIELDS: &[&str] = &["caller", "called", "started_at", "step", "state", "digits", "status"];
 
@@ -50,7 +50,7 @@ const STATUSES: [(&str, bool); 2] = [("in_progress", false), ("ended", true)];
 #[serde(deny_unknown_fields)]
 #[schema(as = IvrStep)]
 pub(crate) struct StepAsk<'a> {
-    /// Caller's number, as the gateway vouches for it.
+    /// The caller's phone number, as asserted by the gateway.
     #[serde(borrow)]
     #[schema(value_type = String, example = "18912345678")]
     caller: Str<'a>,
@@ -58,18 +58,18 @@ pub(crate) struct StepAsk<'a> {
     #[serde(borrow, default)]
     #[schema(value_type = Option<String>, example = "10001")]
     called: Option<Str<'a>>,
-    /// Start of the call; the same in all its steps.
+    /// The start time of the call, identical in all its steps.
     #[serde(borrow)]
     #[schema(value_type = String, format = DateTime)]
     started_at: Str<'a>,
-    /// 1 for the first, then one more each time; the same again when our answer was lost.
+    /// The step number, starting at 1. Repeat a number if its response was lost.
     #[schema(minimum = 1, example = 2)]
     step: u32,
-    /// The `state` of the previous answer; absent with the first step.
+    /// The `state` of the previous response. Absent in the first step.
     #[serde(borrow, default)]
     #[schema(value_type = Option<String>)]
     state: Option<Str<'a>>,
-    /// The keys that were pressed, `0` to `9`, `*` and `#`; empty when none were in time. They may be a payment password.
+    /// The keys pressed: `0` to `9`, `*` and `#`. Empty after a timeout. They may be a payment password.
     #[serde(borrow, default)]
     #[schema(value_type = Option<String>, format = Password, example = "1")]
     digits: Option<Secret<'a>>,
@@ -83,11 +83,11 @@ pub(crate) struct StepAsk<'a> {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = IvrAnswer)]
 pub(crate) struct AnswerBody<'a> {
-    /// The call.
+    /// The call id.
     call: &'a str,
-    /// The step that this answers.
+    /// The step that this response belongs to.
     step: u32,
-    /// `collect`, `transfer` or `hang_up`, after everything is said.
+    /// The action after the prompts: `collect`, `transfer` or `hang_up`.
     #[schema(example = "collect")]
     next: &'static str,
     /// Language of the prompts.
@@ -95,31 +95,31 @@ pub(crate) struct AnswerBody<'a> {
     language: &'static str,
     /// Prompts to play, in this order.
     prompts: Vec<PromptBody>,
-    /// With `collect`: what the caller is to enter.
+    /// With `collect`: the input to collect from the caller.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = CollectBody, required = false)]
     collect: Option<CollectBody>,
-    /// With `transfer`: the number of who takes over.
+    /// With `transfer`: the number to transfer the call to.
     #[serde(skip_serializing_if = "Option::is_none")]
     transfer_to: Option<&'a str>,
-    /// With `collect`: to be given back with the next step.
+    /// With `collect`: the state to send with the next step.
     #[serde(skip_serializing_if = "Option::is_none")]
     state: Option<&'a str>,
 }
 
-/// One part of what is said.
+/// One part of a spoken prompt.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = IvrPrompt)]
 pub(crate) struct PromptBody {
-    /// Stable name, by which a recording may be played; `refusal.` and the code for why something was refused.
+    /// The stable name, for selecting a recording. A refusal is named `refusal.` followed by its code.
     #[schema(example = "menu")]
     id: String,
     /// `prompt`, `amount`, `digits` or `name`.
     #[schema(example = "prompt")]
     kind: &'static str,
-    /// The words, in the language of the answer.
+    /// The text to speak, in the language of the response.
     text: String,
-    /// An amount in yuan, digits, or a name, bare.
+    /// The raw value: an amount in yuan, digits or a name.
     #[serde(skip_serializing_if = "Option::is_none")]
     value: Option<String>,
 }
@@ -128,14 +128,14 @@ pub(crate) struct PromptBody {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = IvrCollect)]
 pub(crate) struct CollectBody {
-    /// Keys at most.
+    /// The maximum number of keys.
     digits_max: u8,
-    /// The key that ends an entry before that; it need not be sent.
+    /// The key that ends the entry early. It need not be sent.
     #[schema(example = "#")]
     ends_with: &'static str,
-    /// Timeout in ms; then an empty entry is sent.
+    /// The timeout in ms, after which the gateway sends an empty entry.
     timeout_ms: u64,
-    /// The keys are secret: not to be logged or recorded.
+    /// True if the keys are secret and must not be logged or recorded.
     secret: bool,
 }
 
@@ -150,9 +150,9 @@ struct Understood<'a> {
 
 /// Process one step of an IVR call.
 ///
-/// Called by a voice gateway, signed. The answer says which prompts to play and which keys to collect: as JSON, or as
-/// VoiceXML 2.1 when `Accept` asks for it, whose form is taken as the next step. A step that comes again gets the same
-/// answer, and nothing is done again; the keys of the first time count. What is known of the call is in `state`.
+/// Called by a voice gateway, signed. The response names the prompts to play and the keys to collect. It is JSON, or
+/// VoiceXML 2.1 if `Accept` requests it; the VoiceXML form is accepted as the next step. A repeated step is not
+/// executed again and gets the first response. The state of the call travels in `state`.
 #[utoipa::path(
     post, path = "/v1/ivr/calls/{call}/steps", tag = "accounts", operation_id = "step_ivr_call",
     params(
@@ -259,7 +259,7 @@ impl ApiParts {
 }
 
 impl Understood<'_> {
-    /// The signed state of the call: `None` at its beginning.
+    /// Verifies and returns the signed state of the call; `None` in the first step.
     fn standing(&self, key: &[u8]) -> Result<Option<Standing>, Problem> {
         let refuse = |what: &'static str| Err(Problem::field(EdgeCode::InvalidCallState, "state", what));
         match (self.of.step, self.state) {
@@ -301,7 +301,7 @@ fn understand_form<'a>(form: &'a Query, gateway: &'a str, call: &'a str) -> Resu
     fields.checked(gateway, call, step)
 }
 
-/// A step as it was written, in either form.
+/// The raw fields of a step, from JSON or a form.
 struct Fields<'a> {
     caller: &'a str,
     called: Option<&'a str>,
@@ -327,7 +327,7 @@ impl<'a> Fields<'a> {
         let LogTime(started_at) = field::time("started_at", self.started_at)?;
         let ended = field::choice("status", self.status, &STATUSES)?;
         let digits = self.digits.unwrap_or_default();
-        // What a form submits when no grammar matched is an entry that nothing can be.
+        // The form submits `?` if no grammar matched, which no menu accepts.
         let is_key = |byte: u8| byte.is_ascii_digit() || matches!(byte, b'*' | b'#' | b'?');
         if digits.len() > KEYS_MAX || !digits.bytes().all(is_key) {
             return Err(Problem::field(EdgeCode::InvalidValue, "digits", "up to 32 of 0 to 9, * and #"));

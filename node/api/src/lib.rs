@@ -1,14 +1,13 @@
-//! The public API: HTTP with JSON under `/v1`, described by its own OpenAPI document.
+//! The public API: HTTP with JSON under `/v1`, described by a generated OpenAPI document.
 //!
 //! ```text
-//!  guard ─▶ route ─▶ Call (whole, bounded) ─▶ intake (typed) ─▶ here? ─yes─▶ home │ serving ─▶ reply ─▶ answer
-//!                                                                 └─no─▶ pass on, as it came, once
+//!  guard ─▶ access control ─▶ read body ─▶ validate ─▶ local? ─yes─▶ home │ serving ─▶ reply ─▶ response
+//!                                                        └─no─▶ forward unchanged, at most once
 //! ```
 //!
-//! A handler reads its request, understands it, finds out whose it is, has it done and shows what it
-//! came to, in this order; it decides nothing. An answer to a change is made only of what stays the
-//! same for ever (the request, the reply, rows as of the reply's log position), so that the first
-//! answer can be given again byte by byte.
+//! A handler validates its request, proposes a command and renders the result; it contains no business rules. The
+//! response to a write uses only immutable data (the request, the reply, and rows as of the reply's log index), so that
+//! a replay returns the same bytes.
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests do not run in the simulator"))]
 
@@ -68,7 +67,7 @@ use routes::ROUTES;
 /// The stylesheet of all pages.
 pub const STYLE: &str = include_str!("../templates/style.css");
 
-/// Builds the API of a node. The client that is returned calls it in process and makes the router of each listener.
+/// Builds the API of a node. The returned client calls it in process and creates the router of each listener.
 #[must_use]
 pub fn api(context: Context, home: Home, serving: Serving, options: HttpOptions) -> InProcessClient {
     let api = ApiState::new(context, home, serving, options, ROUTES.served.clone());
@@ -77,8 +76,8 @@ pub fn api(context: Context, home: Home, serving: Serving, options: HttpOptions)
 }
 
 impl InProcessClient {
-    /// The API at one door. Staff and monitoring have places of their own, so that a crowd of buyers does
-    /// not lock them out.
+    /// Returns the router of one listener. Staff and monitoring have separate concurrency limits, so that a flood of
+    /// purchases does not lock them out.
     pub fn door(&self, door: Door) -> Router {
         let api = &self.state;
         let in_flight = match door {
@@ -88,7 +87,7 @@ impl InProcessClient {
         guarded(api, handlers().layer(from_fn_with_state((api.clone(), Some(door)), access::admit)), in_flight)
     }
 
-    /// The counter of requests in flight, except those of staff and monitoring at their own listeners.
+    /// Returns the counter of requests in flight, excluding the operator and metrics listeners.
     #[must_use]
     pub fn in_flight(&self) -> InFlight {
         self.state.in_flight.clone()
@@ -122,7 +121,7 @@ fn guarded(api: &ApiState, router: Router<ApiState>, in_flight: InFlight) -> Rou
     router.layer(guard).with_state(api.clone())
 }
 
-/// The document that describes the public API.
+/// Returns the OpenAPI document of the public API.
 #[must_use]
 pub fn document() -> OpenApi {
     ROUTES.document.clone()

@@ -1,4 +1,4 @@
-//! The number plan: look a number up, put a newer plan in force, note a ported number.
+//! Number plan endpoints: look up a number, install a new plan and record a ported number.
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -41,13 +41,13 @@ pub(crate) async fn look_up(State(api): State<ApiState>, call: ApiRequest) -> An
     }))
 }
 
-/// A number plan that is in force now.
+/// The result of installing a number plan.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = InstalledPlan)]
 pub(crate) struct InstalledPlan {
-    /// Its epoch.
+    /// The plan's epoch.
     epoch: u64,
-    /// Number of ranges, adjacent ones merged.
+    /// Number of ranges, after merging adjacent ones.
     ranges: usize,
     /// Position in the province's log.
     log_index: u64,
@@ -55,8 +55,8 @@ pub(crate) struct InstalledPlan {
 
 /// Replace the number plan.
 ///
-/// At the province whose node is asked: CSV with the columns `first_prefix,last_prefix,province,operator`. A broken
-/// file is refused with its line.
+/// Applies to this province. The plan is CSV with the columns `first_prefix,last_prefix,province,operator`. The error
+/// for an invalid file names the line.
 #[utoipa::path(
     put, path = "/v1/number-plan", tag = "number plan", operation_id = "install_number_plan",
     params(("epoch" = u64, Query, description = "The plan's epoch, 1 to 9223372036854775807; higher than the one in force", example = 2)),
@@ -85,7 +85,7 @@ pub(crate) async fn install(State(api): State<ApiState>, call: ApiRequest) -> An
 #[serde(deny_unknown_fields)]
 #[schema(as = PortNumber)]
 pub(crate) struct PortNumberAsk<'a> {
-    /// The number.
+    /// The phone number.
     #[serde(borrow)]
     #[schema(value_type = String, example = "18912345678")]
     msisdn: Str<'a>,
@@ -104,13 +104,13 @@ pub(crate) struct PortNumberAsk<'a> {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = PortedNumber)]
 pub(crate) struct PortedNumber {
-    /// The number.
+    /// The phone number.
     #[schema(value_type = String, example = "18912345678")]
     msisdn: Shown<Msisdn>,
     /// The new operator.
     #[schema(example = "china-mobile")]
     operator: &'static str,
-    /// Effective time; absent when it holds at once.
+    /// Effective time; absent if effective immediately.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     from: Option<Shown<LogTime>>,
@@ -133,7 +133,7 @@ const OPERATORS: [(&str, Operator); 7] = {
 
 /// Record a ported number (携号转网).
 ///
-/// At the province whose node is asked. The number's home province stays the same.
+/// Applies to this province. The number's home province does not change.
 #[utoipa::path(
     post, path = "/v1/number-plan/portability", tag = "number plan", operation_id = "port_number",
     request_body = PortNumberAsk<'_>,

@@ -20,11 +20,11 @@ pub(crate) struct Routes {
     pub(crate) router: Router<ApiState>,
     pub(crate) document: OpenApi,
     pub(crate) operations: Operations,
-    /// The document as it is served.
+    /// The serialized OpenAPI document.
     pub(crate) served: Bytes,
 }
 
-/// Made once: describing every route takes longer than the rest of a start, and a process may hold many nodes.
+/// Built once, because describing all routes takes longer than the rest of startup, and a process may run many nodes.
 pub(crate) static ROUTES: LazyLock<Routes> = LazyLock::new(|| {
     let mut operations = Operations::new();
     let routes = MODULES.iter().flat_map(|module| module());

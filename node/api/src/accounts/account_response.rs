@@ -1,10 +1,11 @@
-//! An account as callers see it.
+//! Conversion of an account to its API response.
 
 use mpss_api_types::AccountResponse;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{Account, AccountStatus, BusinessDay, Money, ProvinceId};
 
-/// Describes `account` on `today` at `log_index`. The balance is included if the money is `kept_here`.
+/// Describes `account` on `today` at `log_index`. The balance is included only if the platform holds the funds
+/// (`kept_here`).
 pub(crate) fn account_response(
     account: &Account,
     kept_here: bool,

@@ -1,4 +1,4 @@
-//! Accounts: open, show, change, freeze, unfreeze, close.
+//! Account endpoints: open, get, change, freeze, unfreeze and close.
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -40,13 +40,13 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-/// Nobody vouches for themselves: `full` takes a check in person.
+/// The tiers that an account can be opened with. `full` requires an identity check in person.
 const FIRST_TIERS: [(&str, Tier); 2] = [("anonymous", Tier::Anonymous), ("basic", Tier::Basic)];
 const LANGUAGES: [(&str, Language); 2] = [("zh", Language::Chinese), ("en", Language::English)];
 
 /// Open an account (开户).
 ///
-/// Any node takes the request; the account is opened in the subscriber's home province.
+/// Any node accepts the request. The account is opened in the subscriber's home province.
 #[utoipa::path(
     post, path = "/v1/accounts", tag = "accounts", operation_id = "open_account",
     request_body = OpenAccountRequest<'_>,
@@ -131,7 +131,7 @@ pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Ans
 
 /// Freeze an account (账户冻结).
 ///
-/// A frozen account takes no part in new transactions.
+/// A frozen account cannot be used in new transactions.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/freeze", tag = "accounts", operation_id = "freeze_account",
     params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
@@ -189,19 +189,19 @@ pub(crate) async fn close(State(api): State<ApiState>, call: ApiRequest) -> Answ
     account_answer(&api, StatusCode::OK, &reply.map_err(of_path)?).await
 }
 
-/// An account as a change has left it. Where its money is never changes, so the answer can be given again.
+/// Returns the account as of `reply`. The funding source never changes, so a replay gets the same response.
 pub(crate) async fn account_answer(api: &ApiState, status: StatusCode, reply: &Reply) -> Answer {
     let Outcome::Account(view) = &reply.outcome else { return Err(unexpected(reply)) };
     let kept_here = match view.account.kind {
         AccountKind::StoredValue => {
             let id = view.account.id;
             let kept = api.context.replica.read_at(reply.index, |state| state.link(id).is_none()).await;
-            // The change is made: when this replica can not show it in time, the caller has to ask again.
+            // The change is applied. If this replica cannot read it in time, the caller must retry.
             kept.map_err(|_| Problem::edge(EdgeCode::OutcomeUnknown))?
         }
         AccountKind::Communication | AccountKind::Bank => false,
     };
-    // The view tells what was used on the day of the change, so the same answer can be given again.
+    // Use the day of the change, not today, so that a replay gets the same response.
     let mut body = account_response(&view.account, kept_here, view.account.used_day, reply.index);
     if view.paid_out.is_positive() {
         body.paid_out = Some(view.paid_out.to_string());

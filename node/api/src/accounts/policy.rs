@@ -1,4 +1,4 @@
-//! Account policy: ceilings and time windows that operators can change.
+//! The account policy: limits and time windows that operators can change.
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -21,80 +21,80 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(show, BooksRead), route!(set, PolicySet)]
 }
 
-/// Windows and bounds of time are at most ten years, in ms.
+/// The maximum of a time window: ten years, in ms.
 pub(crate) const SPAN_MS_MAX: u64 = 10 * 366 * 86_400_000;
 
-/// Replicated rules that are data.
+/// The account policy of a province.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = Policy)]
 pub(crate) struct PolicyWire<'a> {
-    /// Rises with each policy.
+    /// The policy version. Must increase with each change.
     version: u32,
-    /// By account kind.
+    /// Limits by account kind.
     #[serde(borrow)]
     ceilings: CeilingsByKind<'a>,
-    /// Wrong passwords in a day that lock.
+    /// Number of wrong passwords in one day that locks the password.
     #[schema(minimum = 1, maximum = 100)]
     password_failures_max: u8,
-    /// A reversal is possible for this long after the payment, in ms, 1 to 316224000000.
+    /// Time after a payment during which it can be reversed, in ms, 1 to 316224000000.
     reversal_window_ms: u64,
-    /// Answers are repeated for the same request id for this long, in ms, 1 to 316224000000.
+    /// Time for which the response to an idempotency key is replayed, in ms, 1 to 316224000000.
     duplicate_window_ms: u64,
     /// Retention of final records, in ms, 1 to 316224000000.
     retention_ms: u64,
-    /// An unanswered payment is taken over after this, in ms, 1 to 316224000000.
+    /// Time after which a payment without a response is retried in the background, in ms, 1 to 316224000000.
     payment_takeover_ms: u64,
-    /// A payment that is still unknown after this is reversed, in ms, 1 to 316224000000.
+    /// Time after which a payment with an unknown outcome is reversed, in ms, 1 to 316224000000.
     payment_bound_ms: u64,
 }
 
-/// Ceilings by account kind.
+/// Limits by account kind.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = CeilingsByKind)]
 pub(crate) struct CeilingsByKind<'a> {
-    /// Of communication accounts.
+    /// Limits of communication accounts.
     #[serde(borrow)]
     communication: CeilingsByTier<'a>,
-    /// Of virtual accounts.
+    /// Limits of virtual accounts.
     #[serde(borrow, rename = "virtual")]
     stored_value: CeilingsByTier<'a>,
-    /// Of bank accounts.
+    /// Limits of bank accounts.
     #[serde(borrow)]
     bank: CeilingsByTier<'a>,
 }
 
-/// Ceilings by real-name tier.
+/// Limits by real-name tier.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = CeilingsByTier)]
 pub(crate) struct CeilingsByTier<'a> {
-    /// Number only.
+    /// Limits if only the phone number is known.
     #[serde(borrow)]
     anonymous: CeilingsWire<'a>,
-    /// Real name known to the operator.
+    /// Limits if the operator knows the real name.
     #[serde(borrow)]
     basic: CeilingsWire<'a>,
-    /// Checked in person.
+    /// Limits after an identity check in person.
     #[serde(borrow)]
     full: CeilingsWire<'a>,
 }
 
-/// Ceilings of one kind and tier, in yuan.
+/// The limits of one account kind and tier, in yuan.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = Ceilings)]
 pub(crate) struct CeilingsWire<'a> {
-    /// Highest limit per payment, and the usual one.
+    /// The maximum and default limit per payment.
     #[serde(borrow)]
     #[schema(value_type = String, example = "1000.00")]
     per_payment: Str<'a>,
-    /// Highest limit per day, and the usual one.
+    /// The maximum and default limit per day.
     #[serde(borrow)]
     #[schema(value_type = String, example = "5000.00")]
     daily: Str<'a>,
-    /// Highest balance; of virtual accounts.
+    /// The maximum balance. Applies to virtual accounts.
     #[serde(borrow)]
     #[schema(value_type = String, example = "10000.00")]
     balance: Str<'a>,
@@ -178,7 +178,7 @@ impl PolicyWire<'_> {
 
 /// Get the account policy.
 ///
-/// Ceilings and time windows in force at the province whose node is asked.
+/// Returns the active limits and time windows of this province.
 #[utoipa::path(
     get, path = "/v1/policy", tag = "operation", operation_id = "show_policy",
     responses((status = 200, description = "The policy", body = PolicyWire<'_>)),
@@ -190,11 +190,11 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     Ok(response::found(&PolicyWire::show(&policy)))
 }
 
-/// A policy that is in force now.
+/// The result of replacing the account policy.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = PolicySet)]
 pub(crate) struct PolicySet {
-    /// Its version.
+    /// The active policy version.
     version: u32,
     /// Position in the province's log.
     log_index: u64,
@@ -202,7 +202,7 @@ pub(crate) struct PolicySet {
 
 /// Replace the account policy.
 ///
-/// At the province whose node is asked. It is given whole, and must be newer than the one in force.
+/// Applies to this province. Send the complete policy, with a version higher than the active one.
 #[utoipa::path(
     put, path = "/v1/policy", tag = "operation", operation_id = "set_policy",
     request_body = PolicyWire<'_>,

@@ -1,4 +1,4 @@
-//! Account statements, read back along the account's chain of records.
+//! Account statements, read backwards along the account's chain of journal records.
 
 use axum::extract::State;
 use mpss_api_types::{StatementEntry, StatementResponse};
@@ -17,16 +17,16 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(show, SubscriberLook).forward_by_id::<AccountId>()]
 }
 
-/// Entries on one page at most.
+/// The maximum page size.
 const PAGE_MAX: usize = 500;
-/// Entries on one page when nothing is said.
+/// The default page size.
 const PAGE_USUAL: usize = 100;
-/// Records looked at for one page at most; a page that is not full by then says where to go on.
+/// The maximum number of records scanned for one page. A page that is not full by then returns a cursor.
 const RECORDS_MAX: usize = 5_000;
-/// Records read at once.
+/// The number of records in one journal read.
 const RECORDS_AT_ONCE: usize = 128;
 
-/// The line a record has for `account`, when it has one.
+/// Returns the statement entry of `account` in `record`, if any.
 fn statement_entry(record: &JournalRecord, account: AccountId) -> Option<StatementEntry> {
     let JournalBody::Posted { reason, statement: Some(line), .. } = &record.body else { return None };
     let StatementLine { amount, balance, counterparty, sp, province, .. } = *line;
@@ -48,7 +48,7 @@ fn statement_entry(record: &JournalRecord, account: AccountId) -> Option<Stateme
     })
 }
 
-/// Kind, reference and refund id of a posting, as callers read them.
+/// Returns the kind, reference and refund id of a posting, as the API reports them.
 pub(crate) fn reason_in_words(reason: &PostingReason) -> Option<(&'static str, Option<String>, Option<String>)> {
     Some(match reason {
         PostingReason::Purchase(order) => ("purchase", Some(order.to_string()), None),
@@ -62,7 +62,7 @@ pub(crate) fn reason_in_words(reason: &PostingReason) -> Option<(&'static str, O
         PostingReason::Settled(call) => ("returned", Some(call.to_string()), None),
         PostingReason::Award(award) => ("award", Some(award.to_string()), None),
         PostingReason::Adjustment(adjustment) => ("correction", Some(adjustment.to_string()), None),
-        // No account of a subscriber moves with it.
+        // These postings do not touch a subscriber's account.
         PostingReason::PoolFunded(_)
         | PostingReason::Parked(_)
         | PostingReason::Settlement(_)
@@ -71,7 +71,7 @@ pub(crate) fn reason_in_words(reason: &PostingReason) -> Option<(&'static str, O
     })
 }
 
-/// The parameter `cursor` as a position in the journal.
+/// Parses the `cursor` parameter as a journal position.
 pub(crate) fn journal_cursor(query: &Query) -> Result<Option<RecordPosition>, Problem> {
     let cursor = query.get("cursor").map(|text| {
         let number = text.parse().ok().filter(|_| text.bytes().all(|byte| byte.is_ascii_digit()));
@@ -81,7 +81,7 @@ pub(crate) fn journal_cursor(query: &Query) -> Result<Option<RecordPosition>, Pr
     cursor.transpose()
 }
 
-/// Range of entries asked for, and the page within it.
+/// The requested time range and page size.
 struct Period {
     from: Option<LogTime>,
     to: Option<LogTime>,
@@ -90,7 +90,7 @@ struct Period {
 
 /// Get an account's statement.
 ///
-/// A page of the newest entries, then by cursor the ones before.
+/// The first page has the newest entries. The cursor leads to older ones.
 #[utoipa::path(
     get, path = "/v1/accounts/{id}/statement", tag = "accounts", operation_id = "show_statement",
     params(
@@ -120,7 +120,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
 }
 
 impl ApiParts {
-    /// Entries of the period from `newest` back, oldest first, and where to go on.
+    /// Returns the entries of `period` up to `newest`, oldest first, and the position of the next page.
     async fn statement(
         &self,
         account: AccountId,
@@ -135,7 +135,7 @@ impl ApiParts {
                     break 'pages;
                 }
                 if !belongs_to(&record, account) {
-                    // Only a cursor that was not given out for this account leads here.
+                    // The cursor was not issued for this account.
                     return Err(Problem::field(EdgeCode::InvalidCursor, "cursor", "this account has no such record"));
                 }
                 looked_at += 1;
@@ -154,7 +154,7 @@ impl ApiParts {
     }
 }
 
-/// True for a record that stands in the account's chain.
+/// Returns `true` if `record` is in the account's chain.
 fn belongs_to(record: &JournalRecord, account: AccountId) -> bool {
     match &record.body {
         JournalBody::Posted { statement, .. } => statement.as_ref().is_some_and(|line| line.account == account),

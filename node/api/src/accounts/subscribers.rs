@@ -1,4 +1,4 @@
-//! A subscriber with its accounts.
+//! Subscriber endpoints: accounts and real-name tier.
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -41,7 +41,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
         let plan: &NumberPlan = state.plan();
         let belonging = plan.lookup(msisdn, now).ok_or(Refusal::UnknownNumber)?;
         let Some(subscriber) = state.subscriber(msisdn) else {
-            // Someone who was never ours is refused by name; one of ours just has nothing here yet.
+            // Another operator's number gets a specific refusal; one of ours simply has no accounts yet.
             plan.home_of(msisdn, now)?;
             return Ok(None);
         };
@@ -76,7 +76,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
 #[serde(deny_unknown_fields)]
 #[schema(as = RecordTier)]
 pub(crate) struct TierAsk<'a> {
-    /// The real-name tier that the check has shown: `anonymous`, `basic` or `full`.
+    /// The real-name tier established by the check: `anonymous`, `basic` or `full`.
     #[serde(borrow)]
     #[schema(value_type = String, example = "full")]
     tier: Str<'a>,
@@ -86,10 +86,10 @@ pub(crate) struct TierAsk<'a> {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = RecordedTier)]
 pub(crate) struct TierBody {
-    /// The number.
+    /// The subscriber's phone number.
     #[schema(value_type = String, example = "18912345678")]
     msisdn: Shown<Msisdn>,
-    /// Real-name tier from here on.
+    /// The new real-name tier.
     #[schema(example = "full")]
     tier: &'static str,
     /// Position in the home province's log.
@@ -98,7 +98,7 @@ pub(crate) struct TierBody {
 
 /// Record an identity check of a subscriber (实名核验).
 ///
-/// Ceilings of the tier hold at once. Limits of accounts stay as they are set.
+/// The tier's limits apply immediately. Limits set on individual accounts do not change.
 #[utoipa::path(
     put, path = "/v1/subscribers/{msisdn}/tier", tag = "accounts", operation_id = "record_tier",
     params(("msisdn" = String, Path, description = "The number", example = "18912345678")),

@@ -1,5 +1,4 @@
-//! Topping a virtual account up (充值): in cash, by a recharge card, or from the subscriber's own bank account; and what
-//! became of a top-up that a recharge platform or a bank was asked about.
+//! Top-ups of a virtual account (充值): in cash, by recharge card or by bank card.
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -31,7 +30,7 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(make, AccountUse | CashTopUp).masked_for_all(), route!(show, SubscriberLook).forward_by_id::<TopUpId>()]
 }
 
-/// Refuses fields that do not belong to this way of topping up.
+/// Rejects fields that the top-up method does not use.
 pub(crate) fn only_fields(request: &TopUpRequest<'_>, fields: &[&str], way: &str) -> Result<(), Problem> {
     let given = [
         ("amount", request.amount.is_some()),
@@ -47,7 +46,7 @@ pub(crate) fn only_fields(request: &TopUpRequest<'_>, fields: &[&str], way: &str
     }
 }
 
-/// A field that this way of topping up can not do without.
+/// Returns a field that the top-up method requires.
 pub(crate) fn needed<T>(field: &'static str, given: Option<T>, way: &str) -> Result<T, Problem> {
     given.ok_or_else(|| Problem::field(EdgeCode::MissingField, field, format!("required for a top-up {way}")))
 }
@@ -56,7 +55,7 @@ pub(crate) fn needed<T>(field: &'static str, given: Option<T>, way: &str) -> Res
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = TopUp)]
 pub(crate) struct TopUpBody {
-    /// Its id.
+    /// The top-up's id.
     #[schema(value_type = String, example = "U20260101120000000-44-00001")]
     top_up_id: Shown<TopUpId>,
     /// The account to credit.
@@ -65,17 +64,17 @@ pub(crate) struct TopUpBody {
     /// Amount in yuan.
     #[schema(value_type = String, example = "100.00")]
     amount: Yuan,
-    /// The balance after it, in yuan.
+    /// The balance after the top-up, in yuan.
     #[schema(value_type = String, example = "100.00")]
     balance: Yuan,
     /// Position in the home province's log.
     log_index: u64,
 }
 
-/// A top-up by card, taken out of the state to be shown.
+/// A snapshot of a top-up by recharge card or bank card.
 #[derive(Debug, Clone)]
 pub(crate) struct Found {
-    /// As it was when it was taken; the same for ever after.
+    /// The response at the time of acceptance, which never changes.
     taken: CardTopUpResponse,
     status: &'static str,
     amount: Money,
@@ -184,8 +183,8 @@ const IN_CASH: &str = "in cash";
 
 /// Top up a virtual account (充值).
 ///
-/// In cash it is done at once; a recharge card is checked and used at its platform, and a bank is asked for the money:
-/// the result is shown at `Location`. An SP can not reverse it.
+/// A cash top-up completes immediately. A recharge card or bank card needs a request to an external system, and the
+/// result is available at `Location`. An SP cannot reverse a top-up.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/top-ups", tag = "accounts", operation_id = "top_up_account",
     params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
@@ -237,7 +236,7 @@ pub(crate) async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answe
     Ok(response::changed(StatusCode::CREATED, &body, &reply))
 }
 
-/// A top-up by card that was taken, and where it is shown.
+/// Returns the 202 response for an accepted top-up by card.
 pub(crate) async fn taken(api: &ApiState, reply: &Reply) -> Answer {
     let Outcome::TopUpTaken(id) = reply.outcome else { return Err(unexpected(reply)) };
     let body = api.top_up_of(reply, id).await?.into_taken(reply.index);
@@ -246,7 +245,7 @@ pub(crate) async fn taken(api: &ApiState, reply: &Reply) -> Answer {
 
 /// Get a top-up by recharge card or bank card.
 ///
-/// With `Prefer: wait=N` the answer waits up to N seconds for a final status.
+/// With `Prefer: wait=N` the request waits up to N seconds for a final status.
 #[utoipa::path(
     get, path = "/v1/top-ups/{id}", tag = "accounts", operation_id = "show_top_up",
     params(
@@ -271,8 +270,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
 }
 
 impl ApiParts {
-    /// The top-up that a reply is about. It is taken: when this replica can not show it in time, the caller
-    /// has to ask again.
+    /// Returns the top-up that `reply` accepted. If this replica cannot read it in time, the caller must retry.
     async fn top_up_of(&self, reply: &Reply, id: TopUpId) -> Result<Found, Problem> {
         let found = self.context.replica.read_at(reply.index, |state| Found::find(state, id)).await;
         found.map_err(|_| Problem::edge(EdgeCode::OutcomeUnknown))?.ok_or_else(|| unexpected(reply))

@@ -17,7 +17,7 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(make, AccountUse), route!(show, SubscriberLook).forward_by_id::<TransferId>()]
 }
 
-/// `transfer` as it was after log entry `index`.
+/// Returns `transfer` as it was after log entry `index`.
 fn transfer_as_of(transfer: &Transfer, index: u64) -> TransferResponse {
     let ended = transfer.final_at.filter(|(_, ended)| *ended <= index);
     let status = if ended.is_some() { transfer.status } else { TransferStatus::Crediting };
@@ -41,7 +41,7 @@ fn transfer_as_of(transfer: &Transfer, index: u64) -> TransferResponse {
 
 /// Transfer money to another subscriber (手机转账).
 ///
-/// Of the same province or another.
+/// The payee may belong to any province.
 #[utoipa::path(
     post, path = "/v1/transfers", tag = "transfers", operation_id = "make_transfer",
     request_body = TransferRequest<'_>,
@@ -62,7 +62,7 @@ pub(crate) async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let Outcome::Transfer(id) = reply.outcome else { return Err(unexpected(&reply)) };
     tracing::Span::current().record("transfer_id", tracing::field::display(id));
     let look = |state: &mpss_domain::State| state.transfer(id).map(|transfer| transfer_as_of(transfer, reply.index));
-    // The transfer is made: what can not be shown in time has to be asked for again.
+    // The transfer is applied. If this replica cannot read it in time, the caller must retry.
     let body = api.context.replica.read_at(reply.index, look).await;
     let body = body.map_err(|_| Problem::edge(EdgeCode::OutcomeUnknown))?.ok_or_else(|| unexpected(&reply))?;
     Ok(response::created(&body, &reply, &format!("/v1/transfers/{id}")))

@@ -1,5 +1,4 @@
-//! Documentation of the public API as pages, at `/docs`: made from the OpenAPI document and from the guide for SPs, without
-//! script.
+//! The API documentation at `/docs`, rendered from the OpenAPI document and the SP guide. The pages use no JavaScript.
 
 use std::sync::OnceLock;
 
@@ -26,7 +25,7 @@ use reference::Section;
 const GUIDE: &str = include_str!("../../../../docs/BECOME_AN_SP.md");
 const SHOP_PY: &str = include_str!("../../../../docs/examples/shop.py");
 const SHOP_JAVA: &str = include_str!("../../../../docs/examples/Shop.java");
-/// Programs are shown, not run or saved.
+/// Example programs are served as plain text, so that browsers display them.
 const TEXT: HeaderValue = HeaderValue::from_static("text/plain; charset=utf-8");
 
 pub(super) fn routes() -> Vec<Route> {
@@ -43,9 +42,9 @@ pub(super) fn routes() -> Vec<Route> {
 #[template(path = "docs/reference.html")]
 struct Reference<'a> {
     sections: &'a [Section],
-    /// The section whose operations are shown; none on the first page.
+    /// The section whose operations are shown; `None` on the index page.
     shown: Option<&'a Section>,
-    /// What holds for every operation, as HTML.
+    /// The introduction, as HTML.
     intro: &'a str,
     version: &'static str,
     host: String,
@@ -66,18 +65,18 @@ struct Guide<'a> {
     programs: [(&'static str, &'static str); 2],
 }
 
-/// An error with all that is said of it.
+/// One row of the error code table.
 struct ErrorRow {
     number: u16,
     code: &'static str,
-    /// HTTP status; of a business rule 422, or 404 when the path names nothing.
+    /// The HTTP status. A business refusal has 422, or 404 if the resource in the path does not exist.
     status: u16,
     retryable: bool,
     en: &'static str,
     zh: &'static str,
 }
 
-/// Pages made once for each process, from the document and the tables of errors.
+/// The page contents, built once per process from the OpenAPI document and the error tables.
 struct Pages {
     sections: Vec<Section>,
     intro: String,
@@ -113,7 +112,7 @@ fn build_pages(document: &[u8]) -> Pages {
         intro: markdown(document["info"]["description"].as_str().unwrap_or_default()),
         sections: reference::sections(&document),
         errors: of_edge.chain(of_rules).collect(),
-        // The same page in the source tree leads to files; here they are shown below it.
+        // The guide links to files in the source tree, which are served under `/docs`.
         guide: markdown(&GUIDE.replace("(examples/", "(/docs/")),
     }
 }
@@ -125,7 +124,7 @@ pub(super) fn samples() -> impl Iterator<Item = (&'static str, &'static str, &'s
     operations.filter_map(|one| Some((one.method.as_str(), one.path.as_deref()?, one.body_sample.as_deref()?)))
 }
 
-/// Our own words as HTML.
+/// Renders trusted Markdown as HTML.
 fn markdown(text: &str) -> String {
     let mut html = String::with_capacity(2 * text.len());
     push_html(&mut html, Parser::new_ext(text, Options::ENABLE_TABLES));
@@ -134,7 +133,7 @@ fn markdown(text: &str) -> String {
 
 /// Reference of the public API.
 ///
-/// This document as a page; with `tag` the operations of one section.
+/// Renders this document as a page. With `tag`, it shows the operations of one section.
 #[utoipa::path(
     get, path = "/docs", tag = "operation", operation_id = "docs",
     params(("tag" = Option<String>, Query, description = "The section to show", example = "orders")),
@@ -146,7 +145,7 @@ pub(crate) async fn show(
     headers: HeaderMap,
 ) -> Response {
     let pages = pages(&api.document);
-    // Whoever asks for a page in a way that makes no sense gets the first one.
+    // An invalid query shows the index page.
     let tag = asked.ok().and_then(|Query(asked)| asked.tag);
     let shown = tag.and_then(|tag| pages.sections.iter().find(|section| section.name == tag));
     let host = headers.get(HOST).and_then(|host| host.to_str().ok()).unwrap_or("localhost").to_owned();
@@ -154,7 +153,7 @@ pub(crate) async fn show(
     html(&Reference { sections, shown, intro, version: env!("CARGO_PKG_VERSION"), host })
 }
 
-/// Query of the first page: without a tag it lists all operations.
+/// The query of the reference page. Without a tag, the page lists all operations.
 #[derive(Debug, Default, Deserialize)]
 pub(crate) struct Asked {
     tag: Option<String>,
@@ -162,7 +161,7 @@ pub(crate) struct Asked {
 
 /// Table of error codes.
 ///
-/// Number, name, status and sentences of each.
+/// Lists the number, name, status and messages of each error.
 #[utoipa::path(
     get, path = "/docs/errors", tag = "operation", operation_id = "docs_errors",
     responses((status = 200, description = "HTML page", body = String, content_type = "text/html")),
@@ -174,7 +173,7 @@ pub(crate) async fn errors(State(api): State<ApiState>) -> Response {
 
 /// Guide for SPs.
 ///
-/// From the first notice to the report that shows that a shop is ready.
+/// Covers the integration from the first webhook to the conformance report.
 #[utoipa::path(
     get, path = "/docs/become-an-sp", tag = "operation", operation_id = "docs_become_an_sp",
     responses((status = 200, description = "HTML page", body = String, content_type = "text/html")),

@@ -1,10 +1,10 @@
-//! What the pages show, read from the OpenAPI document.
+//! The content of the API reference, extracted from the OpenAPI document.
 
 use serde_json::Value;
 
 use super::{markdown, sample};
 
-/// Operations that belong together.
+/// The operations with one tag.
 pub(super) struct Section {
     pub(super) name: String,
     pub(super) about: String,
@@ -13,19 +13,19 @@ pub(super) struct Section {
 
 /// One operation.
 pub(super) struct Operation {
-    /// Of a request to an SP none: it goes to the notice URL.
+    /// `None` for a webhook, which is sent to the SP's URL.
     pub(super) path: Option<String>,
     pub(super) method: String,
     pub(super) id: String,
     pub(super) title: String,
-    /// As HTML.
+    /// The description, as HTML.
     pub(super) about: String,
-    /// Name of the security scheme; `None` when callers prove nothing.
+    /// The description of the security scheme, as HTML; `None` if no authentication is needed.
     pub(super) proof: Option<String>,
     pub(super) needs_token: bool,
     pub(super) parameters: Vec<Field>,
     pub(super) body: Vec<Field>,
-    /// A whole body, as JSON.
+    /// An example body, as JSON.
     pub(super) body_sample: Option<String>,
     pub(super) answer: Vec<Field>,
     pub(super) answer_sample: Option<String>,
@@ -34,20 +34,20 @@ pub(super) struct Operation {
 /// A parameter, or a field of a body.
 pub(super) struct Field {
     pub(super) name: String,
-    /// Objects it is in.
+    /// The nesting depth.
     pub(super) depth: u8,
     pub(super) kind: String,
     pub(super) required: bool,
-    /// As HTML.
+    /// The description, as HTML.
     pub(super) about: String,
 }
 
-/// Fields of objects in objects that are described in place.
+/// The maximum depth to which nested objects are expanded.
 const DEPTH_MAX: u8 = 2;
-/// What is sent with every change, and told once for all of them.
+/// Headers common to all operations, which the introduction describes once.
 const EVERYWHERE: [&str; 2] = ["traceparent", "Idempotency-Key"];
 
-/// The sections in the order of the document's tags.
+/// Returns the sections in the order of the document's tags.
 pub(super) fn sections(document: &Value) -> Vec<Section> {
     let tags = document["tags"].as_array().into_iter().flatten();
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
@@ -83,7 +83,7 @@ fn described(document: &Value, path: Option<String>, method: &str, operation: &V
     let (body, answer) = (&operation["requestBody"]["content"], done.map(|(_, response)| &response["content"]));
     let schema = |content: &Value| content.get("application/json").map(|json| json["schema"].clone());
     let (body, answer) = (schema(body), answer.and_then(schema));
-    // What is asked of an SP is our request and its answer.
+    // The platform sends a webhook's request, so its example shows all fields.
     let (of_body, of_answer) = match path {
         Some(_) => (sample::Kind::Request, sample::Kind::Answer),
         None => (sample::Kind::Answer, sample::Kind::Answer),
@@ -116,7 +116,7 @@ fn described(document: &Value, path: Option<String>, method: &str, operation: &V
     }
 }
 
-/// The fields of an object, and of the objects in it.
+/// Collects the fields of an object and of its nested objects.
 fn fields(document: &Value, schema: &Value, depth: u8, found: &mut Vec<Field>) {
     if let Some(reference) = schema["$ref"].as_str() {
         return fields(document, sample::resolve(document, reference), depth, found);
@@ -140,7 +140,7 @@ fn fields(document: &Value, schema: &Value, depth: u8, found: &mut Vec<Field>) {
     }
 }
 
-/// The type of a value, in words.
+/// Returns the display name of a value's type.
 fn kind(document: &Value, schema: &Value) -> String {
     if let Some(reference) = schema["$ref"].as_str() {
         return kind(document, sample::resolve(document, reference));

@@ -1,20 +1,20 @@
-//! Whole examples of bodies, put together from the examples of their fields.
+//! Example bodies, assembled from the examples of their fields.
 
 use serde_json::{Map, Value, json};
 
-/// Objects in objects at most: schemas may mention themselves.
+/// The maximum nesting depth. Schemas may be recursive.
 const DEPTH_MAX: u8 = 4;
 
-/// Fields that a sample has.
+/// The fields that an example includes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
-    /// Only what must be there: optional fields may exclude each other.
+    /// Only required fields, because optional ones may conflict.
     Request,
-    /// Everything that has an example.
+    /// All fields that have an example.
     Answer,
 }
 
-/// A value of this schema.
+/// Returns an example value of `schema`.
 pub(super) fn of(document: &Value, schema: &Value, sample: Kind, depth: u8) -> Value {
     if let Some(example) = schema.get("example") {
         return example.clone();
@@ -56,7 +56,7 @@ fn object(document: &Value, schema: &Value, sample: Kind, depth: u8) -> Map<Stri
     shown.map(|(name, field)| (name.clone(), of(document, field, sample, depth + 1))).collect()
 }
 
-/// The schema under a reference such as `#/components/schemas/Order`; null when there is none.
+/// Resolves a reference such as `#/components/schemas/Order`. Returns null if it does not exist.
 pub(super) fn resolve<'a>(document: &'a Value, reference: &str) -> &'a Value {
     document.pointer(reference.trim_start_matches('#')).unwrap_or(&Value::Null)
 }

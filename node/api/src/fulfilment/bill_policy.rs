@@ -1,4 +1,4 @@
-//! Limits of bill payments: the largest bill, and the largest one that goes without the payment password.
+//! The bill policy: limits of bill payments with and without the payment password.
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -24,27 +24,28 @@ pub(crate) fn routes() -> Vec<Route> {
 
 const KINDS: [AccountKind; 3] = [AccountKind::Communication, AccountKind::StoredValue, AccountKind::Bank];
 
-/// Rules for bills that are data.
+/// The bill policy of a province.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = BillPolicy)]
 pub(crate) struct BillPolicyWire<'a> {
-    /// Rises with each change; 0 is what comes with the program.
+    /// The policy version. Must increase with each change; the built-in default is 0.
     version: u64,
-    /// What bills may come to: a line for each kind of account and real-name tier. The account's own limits do not hold
-    /// for bills, and what bills use of a day is counted by itself.
+    /// The limits, one entry per account kind and real-name tier. The account's own limits do not apply to bills, whose
+    /// daily total is counted separately.
     #[serde(borrow)]
     #[schema(min_items = 9, max_items = 9, example = json!(show_policy(&BillPolicy::default()).ceilings))]
     ceilings: Vec<BillCeilingsWire<'a>>,
-    /// Most that one bill may be without the payment password, in yuan; 0.00 when none goes without.
+    /// The largest bill that can be paid without the payment password, in yuan. With 0.00 the password is always
+    /// required.
     #[serde(borrow)]
     #[schema(value_type = String, example = "200.00")]
     without_password_per_payment: Str<'a>,
-    /// Most that a subscriber's bills of a day may be without it, in yuan.
+    /// A subscriber's daily limit for bills paid without the payment password, in yuan.
     #[serde(borrow)]
     #[schema(value_type = String, example = "500.00")]
     without_password_daily: Str<'a>,
-    /// For so long after a bill of the same customer was paid with the password, in ms.
+    /// Time after a payment with the password during which bills of the same customer need none, in ms.
     #[schema(example = 34_560_000_000_u64)]
     known_for_ms: u64,
 }
@@ -62,11 +63,11 @@ pub(crate) struct BillCeilingsWire<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, example = "basic")]
     tier: Str<'a>,
-    /// Most that one bill may be, in yuan.
+    /// The limit per bill, in yuan.
     #[serde(borrow)]
     #[schema(value_type = String, example = "3000.00")]
     per_payment: Str<'a>,
-    /// Most that a day's bills may be, in yuan.
+    /// The limit per day, in yuan.
     #[serde(borrow)]
     #[schema(value_type = String, example = "10000.00")]
     daily: Str<'a>,
@@ -127,7 +128,7 @@ fn understand(wire: &BillPolicyWire<'_>) -> Result<BillPolicy, Problem> {
 
 /// Get the limits of bill payments.
 ///
-/// Those in force at the province whose node is asked.
+/// Returns the active policy of this province.
 #[utoipa::path(
     get, path = "/v1/bill-policy", tag = "operation", operation_id = "show_bill_policy",
     responses((status = 200, description = "The rules", body = BillPolicyWire<'_>)),
@@ -139,11 +140,11 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     Ok(response::found(&show_policy(&policy)))
 }
 
-/// Rules for bills that are in force now.
+/// The result of replacing the bill policy.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = BillPolicySet)]
 pub(crate) struct BillPolicySet {
-    /// Their version.
+    /// The active policy version.
     version: u64,
     /// Position in the province's log.
     log_index: u64,
@@ -151,7 +152,7 @@ pub(crate) struct BillPolicySet {
 
 /// Replace the limits of bill payments.
 ///
-/// At the province whose node is asked. They are given whole, and must be newer than those in force.
+/// Applies to this province. Send the complete policy, with a version higher than the active one.
 #[utoipa::path(
     put, path = "/v1/bill-policy", tag = "operation", operation_id = "set_bill_policy",
     request_body = BillPolicyWire<'_>,

@@ -1,5 +1,5 @@
-//! Bill enquiry (缴费): the amount due is asked at the bill's SP (product specification §3). It is paid like any other
-//! order, at `/v1/orders`.
+//! Bill enquiry (缴费): queries the bill's SP for the amount due (product specification §3). A bill is paid like any
+//! other order, at `/v1/orders`.
 
 use axum::extract::State;
 use mpss_api_types::BillResponse;
@@ -19,7 +19,7 @@ pub(crate) fn routes() -> Vec<Route> {
 
 /// Look up a bill (缴费).
 ///
-/// The amount due is asked at the bill's SP. No money is held.
+/// Queries the bill's SP for the amount due. No money is held.
 #[utoipa::path(
     get, path = "/v1/products/{id}/bill", tag = "catalogue", operation_id = "query_bill",
     params(

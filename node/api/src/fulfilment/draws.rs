@@ -1,4 +1,4 @@
-//! Lottery draws (期次): until when bets are taken (product specification §3).
+//! Lottery draws (期次) and their closing times (product specification §3).
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -24,16 +24,16 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-/// The draw that bets are for.
+/// A request to open a draw.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = SetDraw)]
 pub(crate) struct DrawAsk<'a> {
-    /// The SP's number of it.
+    /// The SP's id of the draw.
     #[serde(borrow)]
     #[schema(value_type = String, pattern = "^[!-~]{1,32}$", example = "26130")]
     draw_id: Str<'a>,
-    /// From then on no bet is taken.
+    /// The time from which bets are refused.
     #[serde(borrow)]
     #[schema(value_type = String, format = DateTime)]
     closes_at: Str<'a>,
@@ -46,17 +46,17 @@ pub(crate) struct DrawBody {
     /// The lottery.
     #[schema(value_type = String, example = "G20260101120000000-44-00001")]
     product_id: Shown<ProductId>,
-    /// The SP's number of the draw.
+    /// The SP's id of the draw.
     #[schema(value_type = String, pattern = "^[!-~]{1,32}$", example = "26130")]
     draw_id: Shown<DrawId>,
-    /// From then on no bet is taken.
+    /// The time from which bets are refused.
     #[schema(value_type = String, format = DateTime)]
     closes_at: Shown<LogTime>,
-    /// It was cancelled then, and every bet gets its money back.
+    /// The time of cancellation, after which all bets are refunded.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     cancelled_at: Option<Shown<LogTime>>,
-    /// Position in the province's log that this shows.
+    /// The log index at which this was read.
     log_index: u64,
 }
 
@@ -72,7 +72,7 @@ fn body(product: ProductId, draw: Draw, cancelled_at: Option<LogTime>, log_index
 
 /// Open a lottery draw (期次).
 ///
-/// Bets taken from here on are for it, until it closes. The closing time of the same draw may be changed.
+/// New bets belong to this draw until it closes. Sending the same draw again changes its closing time.
 #[utoipa::path(
     put, path = "/v1/products/{id}/draw", tag = "catalogue", operation_id = "set_draw",
     params(("id" = String, Path, description = "The lottery", example = "G20260101120000000-44-00001")),
@@ -100,7 +100,7 @@ fn of_part(problem: Problem) -> Problem {
 #[serde(deny_unknown_fields)]
 #[schema(as = CancelDraw)]
 pub(crate) struct CancelAsk<'a> {
-    /// The SP's number of the draw: the open one, or one that has closed.
+    /// The SP's id of the draw, which may be open or closed.
     #[serde(borrow)]
     #[schema(value_type = String, pattern = "^[!-~]{1,32}$", example = "26130")]
     draw_id: Str<'a>,
@@ -113,7 +113,7 @@ pub(crate) struct CancelledBody {
     /// The lottery.
     #[schema(value_type = String, example = "G20260101120000000-44-00001")]
     product_id: Shown<ProductId>,
-    /// The SP's number of the draw.
+    /// The SP's id of the draw.
     #[schema(value_type = String, pattern = "^[!-~]{1,32}$", example = "26130")]
     draw_id: Shown<DrawId>,
     /// Position in the province's log.
@@ -122,8 +122,8 @@ pub(crate) struct CancelledBody {
 
 /// Cancel a lottery draw.
 ///
-/// No bet on it is taken any more, and every bet that was gets its money back within seconds, but for those that were
-/// awarded. After the close this is the only way in which a stake goes back.
+/// New bets are refused, and all bets without an award are refunded within seconds. After a draw has closed, this is
+/// the only way to return a stake.
 #[utoipa::path(
     post, path = "/v1/products/{id}/draw/cancel", tag = "catalogue", operation_id = "cancel_draw",
     params(("id" = String, Path, description = "The lottery", example = "G20260101120000000-44-00001")),

@@ -1,4 +1,5 @@
-//! One-time payment codes (product §3 付费): a subscriber asks for one at home; a machine pays by it wherever it stands.
+//! One-time payment codes (product §3 付费). The subscriber's home province issues a code, and a machine in any
+//! province accepts it.
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -26,7 +27,7 @@ pub(crate) fn routes() -> Vec<Route> {
 
 /// Issue a one-time payment code (付费码).
 ///
-/// It pays once, within a minute, for a product of application `pay_per_use`.
+/// The code pays once, within a minute, for a product of application `pay_per_use`.
 #[utoipa::path(
     post, path = "/v1/accounts/{id}/payment-codes", tag = "accounts", operation_id = "issue_payment_code",
     params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),
@@ -46,13 +47,14 @@ pub(crate) async fn issue(State(api): State<ApiState>, call: ApiRequest) -> Answ
     let reply = api.home.issue_code(call.request(key, &ask), safe, issue).await.map_err(of_path)?;
     let Outcome::PaymentCode(view) = &reply.outcome else { return Err(unexpected(&reply)) };
     if reply.replayed {
-        // A first answer is given again whatever the password, and this one is money: a guessed request id must not be enough.
+        // A replay skips the password check, but this response is worth money: a guessed idempotency key must not
+        // reveal it.
         let owner =
             api.context.replica.read_at(reply.index, |state| state.account(account).map(|row| row.msisdn)).await;
         let password = field::password("payment_password", ask.payment_password.reveal())?;
         api.home.sign_in(call.caller.clone(), owner.ok().flatten().ok_or(EdgeCode::OutcomeUnknown)?, password).await?;
     }
-    // Sealed with a key that this node has not: it can not be shown here.
+    // This node may lack the key that the code was encrypted with.
     let digits = safe.open_code(view.account, &view.sealed).map_err(|_| Problem::edge(EdgeCode::OutcomeUnknown))?;
     let body = PaymentCodeResponse {
         payment_code: digits.reveal().to_owned(),
@@ -76,11 +78,11 @@ pub(crate) struct OrderAsk<'a> {
     /// Quantity.
     #[schema(minimum = 1, maximum = 1000, example = 1)]
     quantity: u32,
-    /// The buyer's code: 18 digits, the last of which checks the others.
+    /// The buyer's payment code: 18 digits, of which the last is a check digit.
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{18}$", example = "514401234567890124")]
     payment_code: Secret<'a>,
-    /// The province the machine is in; the province of the node that is asked when not given.
+    /// The province where the machine is. Defaults to the province of the receiving node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "44")]
     location: Option<Str<'a>>,
@@ -88,7 +90,7 @@ pub(crate) struct OrderAsk<'a> {
 
 /// Place an order paid by a payment code.
 ///
-/// For machines: a one-time code takes the place of number and password.
+/// For vending machines and similar devices. The one-time code replaces the phone number and password.
 #[utoipa::path(
     post, path = "/v1/pay-per-use/orders", tag = "orders", operation_id = "place_order_by_code",
     request_body = OrderAsk<'_>,
@@ -109,7 +111,7 @@ pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Answ
     if let Some(elsewhere) = api.elsewhere(order.product.province()) {
         return api.forward(&call, elsewhere).await;
     }
-    // Another code under the same request id is another request; the digits are not written.
+    // The request id covers a keyed digest of the code, because the code itself must not be stored.
     let safe = api.context.pins.as_ref().ok_or_else(|| Problem::edge(EdgeCode::VaultClosed))?;
     let request = call.request(key, &(&ask, safe.digest([order.code.reveal()])));
     let reply = api.serving.place_by_code(request, order).await?;

@@ -1,6 +1,5 @@
-//! PIN cards of the vault (购卡): load a batch, count the stock, show the buyer what was bought (product
-//! specification §3). A PIN stands in the clear in a batch's body and in the buyer's answer, and nowhere
-//! in between.
+//! PIN cards (购卡): loading, stock counts and revealing PINs to the buyer (product specification §3). A PIN is
+//! plaintext only in the load request and in the response to the buyer.
 
 use axum::extract::State;
 use axum::http::header::CACHE_CONTROL;
@@ -34,12 +33,12 @@ pub(crate) fn routes() -> Vec<Route> {
 #[serde(deny_unknown_fields)]
 #[schema(as = LoadCards)]
 pub(crate) struct LoadAsk<'a> {
-    /// The SP's own name of the batch: the same batch again changes nothing. 1 to 32 printable ASCII
-    /// characters without spaces.
+    /// The SP's id of the batch: 1 to 32 printable ASCII characters without spaces. Loading the same batch again has no
+    /// effect.
     #[serde(borrow)]
     #[schema(value_type = String, pattern = "^[!-~]{1,32}$", example = "2026-11-23/001")]
     batch_id: Str<'a>,
-    /// The cards, at most 500. What is wrong with one of them is told in its own result.
+    /// The cards, at most 500. An invalid card is reported in its own result.
     #[serde(borrow)]
     #[schema(max_items = 500)]
     cards: Vec<CardAsk<'a>>,
@@ -50,15 +49,15 @@ pub(crate) struct LoadAsk<'a> {
 #[serde(deny_unknown_fields)]
 #[schema(as = CardToLoad)]
 pub(crate) struct CardAsk<'a> {
-    /// Its number: 8 to 24 digits, once in all that its SP sells.
+    /// The card number: 8 to 24 digits, unique among the SP's cards.
     #[serde(borrow)]
     #[schema(value_type = String, example = "8888123456789012")]
     number: Str<'a>,
-    /// Its PIN: 4 to 32 digits and letters.
+    /// The PIN: 4 to 32 digits and letters.
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, example = "730955118842907716")]
     pin: Secret<'a>,
-    /// Expiry date: the last valid day, in China.
+    /// The last valid day, in China Standard Time.
     #[serde(borrow)]
     #[schema(value_type = String, format = Date, example = "2027-12-31")]
     expires: Str<'a>,
@@ -69,7 +68,7 @@ impl CardAsk<'_> {
         self.number.as_str().parse().ok()
     }
 
-    /// The card with its PIN sealed, when there is one to be read.
+    /// Returns the card with its PIN encrypted, or [`CardLine::Malformed`].
     fn seal(&self, product: ProductId, safe: &CardCipher, api: &ApiParts) -> CardLine {
         let (number, expires) = (self.number(), self.expires.as_str().parse().ok());
         let (Some(number), Some(expires), Some(pin)) = (number, expires, CardPin::parse(self.pin.reveal())) else {
@@ -84,15 +83,15 @@ impl CardAsk<'_> {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = CardsLoaded)]
 pub(crate) struct LoadedBody<'a> {
-    /// Into which product's vault.
+    /// The product that the cards belong to.
     #[schema(value_type = String, example = "G20260101120000000-44-00001")]
     product_id: Shown<ProductId>,
     /// The batch.
     #[schema(value_type = String, example = "2026-11-23/001")]
     batch_id: &'a str,
-    /// Number of its cards now in stock.
+    /// Number of cards added to the stock.
     loaded: usize,
-    /// One for each card, in the order of the batch.
+    /// One result per card, in batch order.
     results: Vec<ResultPart>,
     /// Position in the province's log.
     log_index: u64,
@@ -102,9 +101,9 @@ pub(crate) struct LoadedBody<'a> {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = CardResult)]
 pub(crate) struct ResultPart {
-    /// Its place in the batch, counting from 1.
+    /// The card's position in the batch, starting at 1.
     line: usize,
-    /// Its number, masked; absent when it is none.
+    /// The masked card number. Absent if the number is malformed.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "****9012")]
     number: Option<String>,
@@ -115,7 +114,8 @@ pub(crate) struct ResultPart {
 
 /// Load a batch of PIN cards.
 ///
-/// They go into the vault of the product. From its first card on the product is sold from stock, and delivered at once.
+/// The cards are stored encrypted in the vault. Once a product has cards, it is sold from stock and delivered
+/// immediately.
 #[utoipa::path(
     post, path = "/v1/products/{id}/cards", tag = "catalogue", operation_id = "load_cards",
     params(("id" = String, Path, description = "The product", example = "G20260101120000000-44-00001")),
@@ -131,7 +131,7 @@ pub(crate) async fn load(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let content = safe.digest(parts);
     let lines = ask.cards.iter().map(|card| card.seal(id, safe, &api)).collect();
     let verb = Verb::LoadCards(command::LoadCards { product: id, batch, content, lines });
-    // The digest stands for the PINs, which are not written.
+    // The request id covers the digest, because PINs must not be stored in plaintext.
     let reply = api.propose(call.request(key, &(&ask, content)), verb).await.map_err(Problem::of_path)?;
     let Outcome::CardsLoaded(results) = &reply.outcome else { return Err(unexpected(&reply)) };
     let results: Vec<_> = (ask.cards.iter().zip(results).enumerate())
@@ -147,26 +147,26 @@ pub(crate) async fn load(State(api): State<ApiState>, call: ApiRequest) -> Answe
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }
 
-/// How many cards of a product are where. `loaded` is the sum of the five below it.
+/// The number of a product's cards by status. `loaded` is the sum of the other five counts.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Stock)]
 pub(crate) struct StockBody {
     /// The product.
     #[schema(value_type = String, example = "G20260101120000000-44-00001")]
     product_id: Shown<ProductId>,
-    /// Ever loaded; a product that never was is delivered by its SP.
+    /// Cards ever loaded. If there are none, the SP delivers the product.
     loaded: u64,
-    /// For sale.
+    /// Cards for sale.
     in_stock: u64,
-    /// With orders that are not paid yet.
+    /// Cards reserved for unpaid orders.
     reserved: u64,
-    /// Sold, and not shown yet.
+    /// Cards sold and not revealed yet.
     sold: u64,
-    /// Sold and shown.
+    /// Cards sold and revealed.
     shown: u64,
-    /// Past their last day before they were sold.
+    /// Cards that expired unsold.
     expired: u64,
-    /// Position in the province's log that this shows.
+    /// The log index at which this was read.
     log_index: u64,
 }
 
@@ -199,7 +199,7 @@ pub(crate) async fn stock(State(api): State<ApiState>, call: ApiRequest) -> Answ
 
 /// Reveal the PINs of an order to its buyer.
 ///
-/// From the first time on the order can be neither reversed nor refunded; asking again shows the same cards.
+/// Afterwards the order cannot be reversed or refunded. Repeating the request returns the same cards.
 #[utoipa::path(
     post, path = "/v1/orders/{id}/cards", tag = "orders", operation_id = "reveal_cards",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
@@ -212,7 +212,7 @@ pub(crate) async fn reveal(State(api): State<ApiState>, call: ApiRequest) -> Ans
     let buyer = field::msisdn("msisdn", ask.msisdn.as_str())?;
     api.admit(buyer.number())?;
     let safe = api.pin_safe()?;
-    // A card that does not open is not shown: the order could not be undone any more.
+    // Decrypt first: once the reveal is recorded, the order cannot be undone even if decryption fails.
     api.context.replica.read(|state| open(state, id, safe))?;
     let verb = Verb::RevealCards(command::RevealCards { order: id, buyer });
     let reply = api.propose(call.request(key, &ask), verb).await.map_err(Problem::of_path)?;
@@ -229,7 +229,7 @@ pub(crate) async fn reveal(State(api): State<ApiState>, call: ApiRequest) -> Ans
     Ok(response)
 }
 
-/// The cards of an order with their PINs; none for an order that has none.
+/// Returns the order's cards with their decrypted PINs.
 fn open(state: &ProvinceState, order: OrderId, safe: &CardCipher) -> Result<Vec<RevealedCard>, Problem> {
     let cards = state.cards_of(order).unwrap_or_default();
     let opened = cards.into_iter().map(|card| {

@@ -1,5 +1,5 @@
-//! Shipping of goods (购物): the recipient is named with the order, the SP reports the shipment, the buyer confirms
-//! receipt (product specification §3).
+//! Shipping of physical products (购物): the order names the recipient, the SP reports the shipment and the buyer
+//! confirms receipt (product specification §3).
 
 use axum::extract::State;
 use mpss_api_types::{OrderResponse, OrderShipment, ReceiptRequest};
@@ -36,7 +36,7 @@ pub(crate) fn order_shipment(row: &Shipment) -> OrderShipment {
     }
 }
 
-/// The recipient that an order names: whole, or not at all.
+/// Validates an order's recipient. Either all three fields are present or none is.
 pub(crate) fn recipient(
     name: Option<&Str<'_>>,
     phone: Option<&Str<'_>>,
@@ -47,7 +47,7 @@ pub(crate) fn recipient(
     }
     let part = |field, given: Option<&Str<'_>>, most| {
         let missing = || Problem::field(EdgeCode::MissingField, field, "a recipient has name, phone and address");
-        // Addresses are copied with their lines.
+        // A pasted address may contain line breaks.
         let lines = given.ok_or_else(missing)?.as_str().split(['\r', '\n', '\t']).map(str::trim);
         let one_line = lines.filter(|line| !line.is_empty()).collect::<Vec<_>>().join(" ");
         text::text(field, &one_line, most)
@@ -76,7 +76,7 @@ pub(crate) struct ShipmentAsk<'a> {
 
 /// Report the shipment of an order.
 ///
-/// By the SP; the buyer is told by a text.
+/// Called by the SP. The buyer is notified by SMS.
 #[utoipa::path(
     post, path = "/v1/orders/{id}/shipment", tag = "orders", operation_id = "record_shipment",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
@@ -95,7 +95,7 @@ pub(crate) async fn ship(State(api): State<ApiState>, call: ApiRequest) -> Answe
 
 /// Confirm receipt of an order.
 ///
-/// By the buyer. Without it the goods count as received after 15 days.
+/// Called by the buyer. Without it, the order counts as received after 15 days.
 #[utoipa::path(
     post, path = "/v1/orders/{id}/receipt", tag = "orders", operation_id = "record_receipt",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),

@@ -35,7 +35,7 @@ fn issued_ticket(id: TicketId, ticket: Ticket, pen: &TicketSigner) -> IssuedTick
 
 /// List the tickets of an order.
 ///
-/// For its buyer. They are there once the order is delivered.
+/// For the buyer. Tickets exist once the order is delivered.
 #[utoipa::path(
     get, path = "/v1/orders/{id}/tickets", tag = "orders", operation_id = "show_tickets",
     params(
@@ -67,7 +67,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     Ok(response)
 }
 
-/// A ticket code as a gate has read it.
+/// A ticket code scanned at a gate.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = CheckTicket)]
@@ -78,14 +78,14 @@ pub(crate) struct CheckAsk<'a> {
     code: Str<'a>,
 }
 
-/// A ticket that was good.
+/// A ticket that passed validation.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = TicketChecked)]
 pub(crate) struct CheckedBody {
-    /// The order it came with.
+    /// The order that contains the ticket.
     #[schema(value_type = String, example = "O20260101120000000-44-00001")]
     order_id: Shown<OrderId>,
-    /// Its place in the order.
+    /// The ticket's position in the order.
     #[schema(example = 1)]
     place: u32,
     /// Title of the product.
@@ -100,8 +100,8 @@ pub(crate) struct CheckedBody {
 
 /// Validate a ticket at a gate (检票).
 ///
-/// It lets one in, once. The gate's request id makes a repetition the same check; any other one is refused with the
-/// time of the first (`checked_at`).
+/// A ticket admits one holder, once. A retry with the same idempotency key succeeds again; any other request is refused
+/// with the time of the first check (`checked_at`).
 #[utoipa::path(
     post, path = "/v1/tickets/check", tag = "orders", operation_id = "check_ticket",
     request_body = CheckAsk<'_>,
@@ -110,7 +110,7 @@ pub(crate) struct CheckedBody {
 pub(crate) async fn check(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;
     let ask: CheckAsk<'_> = call.json()?;
-    // Only the province that sold it can say whether it is one.
+    // Only the province that sold the ticket can verify its signature.
     let unsigned = || Problem::refused(Refusal::TicketNotFound);
     let named = TicketSigner::order_named(ask.code.as_str()).ok_or_else(unsigned)?;
     let province = named.province().ok_or_else(unsigned)?;

@@ -1,5 +1,4 @@
-//! What a province has booked against other provinces, posting by posting: the items behind `due_to:` and `due_from:` of its
-//! trial balance.
+//! A province's postings against other provinces: the detail behind `due_to:` and `due_from:` in its trial balance.
 
 use axum::extract::State;
 use mpss_cluster::history::HistoryError;
@@ -22,19 +21,20 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(list, BooksRead)]
 }
 
-/// Journal records looked at for one page.
+/// The number of journal records scanned for one page.
 const RECORDS_MAX: usize = 5_000;
 
 /// A page of postings against other provinces.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ClearingPostingPage)]
 pub(crate) struct PageBody {
-    /// Oldest first. A page may be empty although more follow.
+    /// The postings, oldest first. A page may be empty although more follow.
     postings: Vec<PostingBody>,
-    /// Where the next page begins; at the end of the journal, where later postings will be.
+    /// The cursor of the next page. At the end of the journal it points to future postings.
     #[schema(example = "7864320")]
     next_cursor: String,
-    /// The log entry up to which the pages so far are complete. Read on until it reaches `log_index` of the trial balance.
+    /// The log index up to which the pages so far are complete. Continue until it reaches `log_index` of the trial
+    /// balance.
     log_index: u64,
 }
 
@@ -59,7 +59,7 @@ pub(crate) struct PostingBody {
 }
 
 impl PostingBody {
-    /// The posting of a record against another province, when it has one.
+    /// Returns the record's posting against another province, if any.
     fn of(state: &mpss_domain::State, record: &JournalRecord) -> Option<Self> {
         let JournalBody::Posted { reason, postings, .. } = &record.body else { return None };
         let (province, amount) = postings.iter().find_map(|(account, amount)| match account {
@@ -68,7 +68,7 @@ impl PostingBody {
         })?;
         let reference = match *reason {
             PostingReason::Positions(day) => Some(format!("positions:{day}")),
-            // A repair makes good what the other province has booked under the event's own reference.
+            // A repair corresponds to the other province's posting under the original event's reference.
             PostingReason::Parked(id) => {
                 Some(state.difference(id).and_then(repaired).unwrap_or_else(|| id.to_string()))
             }
@@ -86,8 +86,7 @@ impl PostingBody {
 
 /// List postings against other provinces.
 ///
-/// Of the province whose node is asked. For each reference, the amounts here and in the other province sum to zero once nothing
-/// of it is in flight.
+/// For each reference, the amounts in this province and in the other one sum to zero once nothing is in flight.
 #[utoipa::path(
     get, path = "/v1/clearing-postings", tag = "operation", operation_id = "list_clearing_postings",
     params(

@@ -1,4 +1,4 @@
-//! Trial balance of the province whose node is asked.
+//! The trial balance of this province.
 
 use axum::extract::State;
 use mpss_core::amount::YuanSum;
@@ -15,11 +15,11 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(show, BooksRead)]
 }
 
-/// All books at one log position. Debits equal credits.
+/// The trial balance at one log index. Debits equal credits.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = TrialBalance)]
 pub(crate) struct TrialBalanceBody {
-    /// Each account of the books; the subscribers' wallets are one.
+    /// The ledger accounts. All subscribers' wallets are combined into one.
     accounts: Vec<TrialBalanceLine>,
     /// Sum of debits, in yuan.
     #[schema(value_type = String, example = "100.00")]
@@ -27,14 +27,14 @@ pub(crate) struct TrialBalanceBody {
     /// Sum of credits, in yuan.
     #[schema(value_type = String, example = "100.00")]
     credits: YuanSum,
-    /// The log entry the books stand at.
+    /// The log index at which this was read.
     log_index: u64,
-    /// The state's digest there, equal on all replicas.
+    /// The state digest at that index, identical on all replicas.
     #[schema(example = "0f343b0931126a20f133d67c2b018a3b")]
     digest: String,
 }
 
-/// One account of the books.
+/// One ledger account.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = TrialBalanceLine)]
 pub(crate) struct TrialBalanceLine {
@@ -51,20 +51,20 @@ pub(crate) struct TrialBalanceLine {
 
 /// Get the trial balance.
 ///
-/// Of the province whose node is asked.
+/// Covers this province.
 #[utoipa::path(
     get, path = "/v1/trial-balance", tag = "operation", operation_id = "show_trial_balance",
     responses((status = 200, description = "The trial balance", body = TrialBalanceBody)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
-    // Added up from a clone: the books may be long, and nobody has to wait for them.
+    // Sum a clone of the state, so that a large ledger does not block other requests.
     let view = api.context.replica.read_linearizable(mpss_domain::State::clone).await.map_err(RequestError::from)?;
     Ok(response::found(&TrialBalanceBody::of(&view)))
 }
 
 impl TrialBalanceBody {
-    /// The books of `state`.
+    /// Returns the trial balance of `state`.
     pub(crate) fn of(state: &mpss_domain::State) -> Self {
         let books = state.trial_balance();
         let lines = books.lines.into_iter().map(|line| TrialBalanceLine {

@@ -1,4 +1,4 @@
-//! Cluster status and membership: who is in the province's group, where each replica stands, and changes of it.
+//! Status and membership of the province's Raft group.
 
 use std::collections::BTreeMap;
 
@@ -26,51 +26,52 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(show, GroupLook), route!(change_members, GroupChange | LeaderTransfer)]
 }
 
-/// Log entries a replica may be behind and still count as up to date: what is under way.
+/// The number of log entries that a replica may lag and still count as up to date.
 const LAG_USUAL: u64 = 1_000;
-/// Voters at most.
+/// The maximum number of voters.
 const VOTERS_MAX: usize = 9;
-/// Characters of an address at most.
+/// The maximum length of an address.
 const ADDRESS_CHARS_MAX: usize = 255;
 
-/// The province's group.
+/// The province's Raft group.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Cluster)]
 pub(crate) struct ClusterBody {
     /// The province.
     #[schema(value_type = String, example = "44")]
     province: Shown<ProvinceId>,
-    /// Its name.
+    /// The province's name in English.
     #[schema(example = "Guangdong")]
     name: &'static str,
-    /// Its name in Chinese.
+    /// The province's name in Chinese.
     #[schema(example = "广东")]
     name_zh: &'static str,
-    /// The replica that tells this; only the leader knows how far the others are.
+    /// The reporting replica. Only the leader knows the progress of the others.
     told_by: u64,
-    /// A number for a new replica, never used before.
+    /// A replica number that has never been used, for a new replica.
     unused_number: u64,
     /// Number of the leader; null while there is none.
     leader: Option<u64>,
     /// Raft term.
     term: u64,
-    /// The state version in force where this is told: the rules the log is decided by.
+    /// The active state version at the reporting replica, which selects the business rules.
     #[schema(example = 2)]
     state_version: u16,
     /// Every replica of the group.
     replicas: Vec<ReplicaBody>,
     /// Other provinces that this node is connected to, and the national platform (`00`).
     provinces: Vec<ConnectedProvince>,
-    /// The replica that tells this, in detail.
+    /// The log positions of the reporting replica.
     log: LogBody,
-    /// Requests being worked on at the node that tells this.
+    /// Number of requests in flight at the reporting node.
     requests_in_flight: usize,
-    /// Fingerprints of the secrets that all nodes of a province share, by setting: where two nodes differ, one has a wrong one.
+    /// Fingerprints of the secrets that all nodes of a province share, by setting. A difference between two nodes is a
+    /// misconfiguration.
     #[schema(example = json!({ "password.peppers.1": "5f3c09a1" }))]
     secrets: BTreeMap<String, String>,
 }
 
-/// A province that this node exchanges purchases with, as its settings have it.
+/// A province that this node is configured to exchange purchases with.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ConnectedProvince)]
 pub(crate) struct ConnectedProvince {
@@ -83,9 +84,9 @@ pub(crate) struct ConnectedProvince {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ClusterReplica)]
 pub(crate) struct ReplicaBody {
-    /// Its number.
+    /// The replica's number.
     pub(crate) node: u64,
-    /// `leader`, `follower`, `candidate`, `learner`, `stopped`, or `voter` when it is not known which.
+    /// `leader`, `follower`, `candidate`, `learner`, `stopped`, or `voter` if the role is unknown.
     #[schema(example = "leader")]
     pub(crate) role: &'static str,
     /// Whether it is a voter.
@@ -94,20 +95,21 @@ pub(crate) struct ReplicaBody {
     pub(crate) raft_address: String,
     /// Base URL of its public API.
     pub(crate) http_url: String,
-    /// Last log entry it is known to have; null when this replica does not know.
+    /// The last log index that the replica is known to have; null if unknown.
     pub(crate) replicated: Option<u64>,
-    /// Log entries it is behind; null when this replica does not know.
+    /// The number of log entries that the replica is behind; null if unknown.
     pub(crate) lag: Option<u64>,
-    /// `up_to_date`, `behind`, `unreachable` when the leader has not heard it for some elections, or `unknown`.
+    /// `up_to_date`, `behind`, `unreachable` (no contact with the leader for several election timeouts) or `unknown`.
     #[schema(example = "up_to_date")]
     pub(crate) health: &'static str,
-    /// Time since the leader last heard it, in ms; null when this replica does not know.
+    /// Time since the leader's last contact with the replica, in ms; null if unknown.
     #[schema(example = 40)]
     pub(crate) silent_ms: Option<u64>,
-    /// The oldest state version its program executes; null when this replica does not know.
+    /// The oldest state version that the replica's binary supports; null if unknown.
     #[schema(example = 1)]
     pub(crate) oldest_state_version: Option<u16>,
-    /// The newest one; the group is raised to what every replica executes.
+    /// The newest state version that the replica's binary supports. The group upgrades to the newest that all replicas
+    /// support.
     #[schema(example = 2)]
     pub(crate) newest_state_version: Option<u16>,
 }
@@ -129,7 +131,7 @@ pub(crate) struct LogBody {
 }
 
 impl ClusterBody {
-    /// The group as this node's replica sees it.
+    /// Returns this replica's view of the group.
     pub(crate) fn new(api: &ApiState) -> Self {
         let (province, replica, requests_in_flight) = (api.here(), &api.context.replica, api.in_flight.count());
         let provinces =
@@ -174,7 +176,7 @@ impl ClusterBody {
 fn replica((status, contact): (&ReplicaStatus, &Contact), node: u64, member: &Member, votes: bool) -> ReplicaBody {
     let itself = node == status.node;
     let replicated = if itself { Some(status.last_log) } else { status.replicated.get(&node).copied() };
-    // The commit index is what a replica has to have: the leader's last entry may still be under way.
+    // Measure against the commit index, because the leader's last entries may still be in flight.
     let lag = replicated.map(|replicated| status.committed.saturating_sub(replicated));
     ReplicaBody {
         node,
@@ -214,7 +216,7 @@ pub(crate) const fn role_name(role: Role) -> &'static str {
 
 /// Get the status of the province's cluster.
 ///
-/// As its leader sees it, or as this node does when the leader can not be asked.
+/// Returns the leader's view, or this node's if the leader is unreachable.
 #[utoipa::path(
     get, path = "/v1/cluster", tag = "operation", operation_id = "show_cluster",
     responses((status = 200, description = "The cluster", body = ClusterBody)),
@@ -236,7 +238,7 @@ pub(crate) fn leader_elsewhere(status: &ReplicaStatus) -> Option<&Member> {
     status.leader.filter(|leader| *leader != status.node).and_then(|leader| status.voters.get(&leader))
 }
 
-/// A change of the group. Each names what is wanted, so asking again does no harm.
+/// A change of the Raft group. Each change names the desired state, so retrying is safe.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = ChangeMembers, example = json!({ "change": "transfer_leadership", "node": 2 }))]
@@ -258,7 +260,7 @@ pub(crate) struct MembersAsk<'a> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = "uri", example = "http://10.44.0.4:8080")]
     http_url: Option<Str<'a>>,
-    /// Exactly these are to vote; each must be in the group already.
+    /// The complete set of voters. Each must already be a member of the group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = json!([1, 2, 4]))]
     voters: Option<Vec<u64>>,
@@ -321,7 +323,7 @@ pub(crate) async fn change_members(State(api): State<ApiState>, call: ApiRequest
 }
 
 impl MembersAsk<'_> {
-    /// The change as its approver reads it.
+    /// Returns the command that authorizes this change, with the description that the checker reads.
     fn permit(&self, change: MembersChange) -> Result<PermitGroupChange, Problem> {
         let whom = match change {
             MembersChange::AddLearner => {

@@ -7,11 +7,11 @@ use mpss_domain::cold::Sales;
 use mpss_domain::{BusinessDay, LogTime, State as ProvinceState};
 use parking_lot::Mutex;
 
-/// Business of the current day (China time).
+/// The sales of the current day (China Standard Time).
 #[derive(Debug, Clone, Default)]
 pub(super) struct Today {
     pub(super) orders: u64,
-    /// Delivered and not given back, in yuan.
+    /// The value of orders delivered and not returned, in yuan.
     pub(super) sold: String,
 }
 
@@ -22,13 +22,12 @@ impl Today {
     }
 }
 
-/// The day's business and when it was counted: whoever asks all the time does not have all orders of the day counted
-/// all the time.
+/// The last computed totals and their time, so that frequent requests do not rescan the day's orders.
 #[derive(Debug, Default)]
 pub(crate) struct Recent(Mutex<Option<(Duration, Today)>>);
 
 impl Recent {
-    /// A count is shown for so long before it is made anew.
+    /// The time for which cached totals are reused.
     const GOOD: Duration = Duration::from_secs(5);
 
     pub(super) fn today(&self, state: &ProvinceState, wall: LogTime, now: Duration) -> Today {

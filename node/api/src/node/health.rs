@@ -19,11 +19,11 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(live, HealthRead), route!(ready, HealthRead), route!(metrics, MetricsRead).unmasked()]
 }
 
-/// A node that lives.
+/// The result of a successful health check.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Health)]
 pub(crate) struct HealthBody {
-    /// `ok` of a process that runs, `ready` of a node that can serve.
+    /// `ok` for the liveness check, `ready` for the readiness check.
     #[schema(example = "ok")]
     status: &'static str,
     /// Raft role of the node's replica.
@@ -33,7 +33,7 @@ pub(crate) struct HealthBody {
 
 /// Liveness check.
 ///
-/// Answers as long as the node's replica runs.
+/// Returns 200 while the node's replica is running.
 #[utoipa::path(
     get, path = "/healthz", tag = "operation", operation_id = "health",
     responses((status = 200, description = "The node is alive", body = HealthBody)),
@@ -48,8 +48,8 @@ pub(crate) async fn live(State(api): State<ApiState>) -> Answer {
 
 /// Readiness check.
 ///
-/// Answers 200 when the node can work: its province has a leader who hears a quorum, this node hears the leader, and a number
-/// plan is in force.
+/// Returns 200 if the province has a leader in contact with a quorum, this node is in contact with the leader, and a
+/// number plan is active.
 #[utoipa::path(
     get, path = "/readyz", tag = "operation", operation_id = "ready",
     responses((status = 200, description = "The node is ready", body = HealthBody)),

@@ -1,4 +1,4 @@
-//! Requests that only the leader of this province can answer: cluster status and membership.
+//! Forwarding of cluster status and membership requests to this province's leader.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,10 +15,10 @@ use mpss_routing::http::{NoReply, NodeLink};
 
 use crate::api_request::{Answer, ApiRequest};
 
-/// Marks a request that a node of the same province passed to the leader; it goes no further.
+/// Marks a request that a node forwarded to its leader. It is not forwarded again.
 pub const TO_LEADER: HeaderName = HeaderName::from_static("mpss-to-leader");
 
-/// The link to whichever node leads.
+/// The client for requests to the current leader.
 pub(crate) struct LeaderLink {
     link: Arc<dyn NodeLink>,
     deadline: Duration,
@@ -29,7 +29,7 @@ impl LeaderLink {
         Self { link, deadline }
     }
 
-    /// Passes the request to `leader` and brings the answer back.
+    /// Forwards the request to `leader` and returns its response.
     pub(crate) async fn pass(&self, call: &ApiRequest, leader: &Member) -> Answer {
         let none = || Problem::detailed(EdgeCode::Unavailable, "the leader of this province cannot be reached");
         if call.headers().contains_key(TO_LEADER) {

@@ -1,4 +1,5 @@
-//! The operator's status page at `/`: the group, the day, the books. Works without script and on a small screen.
+//! The operator's status page at `/`: Raft group, daily sales and ledger. It needs no JavaScript and fits a small
+//! screen.
 
 use std::collections::BTreeMap;
 
@@ -20,11 +21,11 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(show, GroupLook).unmasked()]
 }
 
-/// Pages of the public API load nothing, run nothing and are nobody's frame.
+/// The content security policy of the API's pages: no external resources, scripts or framing.
 const POLICY: HeaderValue =
     HeaderValue::from_static("default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'; base-uri 'none'");
 
-/// A page as an answer.
+/// Renders a page as a response.
 pub(crate) fn html(page: &impl Template) -> Response {
     let Ok(text) = page.render() else { return StatusCode::INTERNAL_SERVER_ERROR.into_response() };
     let mut response = Response::new(Body::from(text));
@@ -41,7 +42,7 @@ struct NodePage<'a> {
     province: String,
     zh: &'static str,
     en: &'static str,
-    /// The node that shows the page.
+    /// The node that renders the page.
     told_by: u64,
     replicas: &'a [ReplicaBody],
     term: u64,
@@ -49,24 +50,24 @@ struct NodePage<'a> {
     index: u64,
     today: Today,
     wallets: String,
-    /// Some replicas are only known to the leader.
+    /// `true` if the page explains that only the leader knows the health of some replicas.
     explains: bool,
     balanced: bool,
     groups: Vec<Group>,
     counts: RowCounts,
 }
 
-/// Accounts of the books of one kind.
+/// The ledger accounts of one kind.
 struct Group {
     zh: &'static str,
     en: &'static str,
-    /// In yuan, with its side.
+    /// The balance in yuan, marked as debit or credit.
     balance: String,
-    /// Each account with its balance, where there are several.
+    /// The name and balance of each account, if the kind has several.
     lines: Vec<(String, String)>,
 }
 
-/// What accounts of the books are called, by the first part of their names.
+/// Display names of ledger account kinds, by name prefix.
 const KINDS: [(&str, &str, &str); 14] = [
     ("wallets", "用户余额", "Subscribers' wallets"),
     ("sp_payable", "应付商户", "Payable to merchants"),
@@ -84,7 +85,7 @@ const KINDS: [(&str, &str, &str); 14] = [
     ("tax_payable", "代扣税款", "Tax withheld"),
 ];
 
-/// A balance in yuan on its side of the books.
+/// Formats a balance in yuan, marked as debit or credit.
 fn balance(debit: i128, credit: i128) -> String {
     let (side, amount) = if debit > credit { ("借 Dr", debit - credit) } else { ("贷 Cr", credit - debit) };
     if amount == 0 { "0.00".to_owned() } else { format!("{side} {}", YuanSum(amount)) }
@@ -113,7 +114,7 @@ fn groups(state: &ProvinceState) -> Vec<Group> {
 
 /// Status page for operators.
 ///
-/// The cluster and the books.
+/// Shows the cluster and the ledger.
 #[utoipa::path(
     get, path = "/", tag = "operation", operation_id = "page",
     responses((status = 200, description = "HTML page", body = String, content_type = "text/html")),
@@ -121,7 +122,7 @@ fn groups(state: &ProvinceState) -> Vec<Group> {
 pub(crate) async fn show(State(api): State<ApiState>) -> Response {
     let term = api.context.replica.watch().borrow().term;
     let cluster = ClusterBody::new(&api);
-    // This replica's own view: the page must also show when there is no leader to ask.
+    // Read locally, so that the page also works without a leader.
     let state = api.context.replica.view();
     let books = state.trial_balance();
     let in_wallets = books.lines.iter().filter(|line| line.name == "wallets").map(|line| line.credit - line.debit);

@@ -1,5 +1,5 @@
-//! The OpenAPI 3.1 document: made from the handlers themselves, completed here with what holds for
-//! every operation, so that no handler can forget it.
+//! The OpenAPI 3.1 document. It is generated from the handlers; this module adds the headers and errors common to all
+//! operations.
 
 use axum::body::Body;
 use axum::extract::State;
@@ -60,14 +60,14 @@ Errors are `application/problem+json` (RFC 9457) with a stable `code` and `numbe
 )]
 struct Frame;
 
-/// The document before the routes are added.
+/// Returns the document without any routes.
 pub(crate) fn frame() -> Document {
     Frame::openapi()
 }
 
 const PROBLEM: &str = "application/problem+json";
 
-/// How SPs prove who they are: name and description of the security scheme.
+/// The name and description of the security scheme for SPs.
 const SP_SIGNATURE: (&str, &str) = (
     "sp_signature",
     "HTTP Message Signatures (RFC 9421) in the headers `Signature-Input` and `Signature`. Covered are `@method`, `@target-uri` (or \
@@ -75,17 +75,17 @@ const SP_SIGNATURE: (&str, &str) = (
      `keyid`, `alg` and `nonce`. `/docs/become-an-sp` has an example that runs.",
 );
 
-/// How the bank, the UPP, the SMS centre and voice gateways do.
+/// The security scheme for the bank, the UPP, the SMSC and voice gateways.
 const SHARED_KEY: (&str, &str) = (
     "shared_key",
     "`t=MILLISECONDS,v1=HMAC` with the HMAC-SHA256 in hex of `MILLISECONDS\\nMETHOD\\nTARGET\\n` and the body, by the key agreed with whoever asks.",
 );
 
-/// The proof of subscribers, channels, people and scripts.
+/// The description of the security scheme for subscribers, channels, staff users and scripts.
 const BEARER: &str = "`Authorization: Bearer` with a session or a token. A channel sends the subscriber's session beside its token, as \
      `mpss-session`. Staff give their reason as `mpss-reason`.";
 
-/// Headers that any request may carry.
+/// Returns the `traceparent` header, which any request may carry.
 fn traceparent() -> Parameter {
     header_parameter("traceparent", "Trace context (W3C); passed on through provinces", Required::False)
 }
@@ -106,8 +106,7 @@ fn header_parameter(name: &str, description: &str, required: Required) -> Parame
         .build()
 }
 
-/// Completes the document with what holds everywhere: the request id, the log position, and every
-/// problem an operation may be answered with.
+/// Adds the parts common to all operations: the idempotency key, the log index and the error responses.
 pub(crate) fn complete(document: &mut Document) {
     document.info.version = env!("CARGO_PKG_VERSION").to_owned();
     for (path, item) in &mut document.paths.paths {
@@ -134,7 +133,7 @@ pub(crate) fn complete(document: &mut Document) {
     schemas::say(document);
 }
 
-/// All error codes there are now.
+/// Returns the schema of all current error codes.
 fn error_codes() -> RefOr<Schema> {
     let codes = EdgeCode::ALL.iter().map(|code| code.code()).chain(Refusal::LIST.iter().map(|refusal| refusal.code));
     let schema = ObjectBuilder::new()
@@ -144,8 +143,7 @@ fn error_codes() -> RefOr<Schema> {
     schema.build().into()
 }
 
-/// The schema of a problem whose `code` is one of those known now, or a newer one: who reads answers by this document must not
-/// stumble over what was added later.
+/// Allows unknown values of a problem's `code`, so that generated clients accept codes that are added later.
 fn open_to_newer_codes(mut problem: RefOr<Schema>) -> RefOr<Schema> {
     if let RefOr::T(Schema::Object(object)) = &mut problem
         && let Some(RefOr::T(Schema::Object(code))) = object.properties.get("code")
@@ -163,7 +161,7 @@ fn complete_one(operation: &mut Operation, path: &str, changes: bool) {
     problem(operation, "401", "Credential or signature missing or invalid; `code` says why", false);
     problem(operation, "403", "The caller may not do this", false);
     if !path.starts_with("/v1/") {
-        // Health and documents: no caller's request id, no rules; overload is all that can refuse.
+        // Health checks and documentation have no idempotency key and no business refusals.
         problem(operation, "503", "Temporarily unavailable; nothing happened", true);
         problem(operation, "500", "Internal error", false);
         return;
@@ -172,7 +170,7 @@ fn complete_one(operation: &mut Operation, path: &str, changes: bool) {
     parameters.push(RefOr::T(traceparent()));
     if changes {
         let key = "Idempotency key: the same key with the same content gets the same answer";
-        // An operation whose body is its own key says so itself.
+        // An operation that derives its key from the body declares the header itself.
         let is_key = |parameter: &RefOr<Parameter>| matches!(parameter, RefOr::T(own) if own.name == "Idempotency-Key");
         let own = parameters.iter().position(is_key).map(|place| parameters.remove(place));
         parameters.push(RefOr::T(match &own {

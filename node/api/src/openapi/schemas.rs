@@ -1,9 +1,8 @@
-//! OpenAPI schemas for the values of requests, so exact that a program can tell a good value from a bad one before it
-//! asks.
+//! Adds value constraints to the OpenAPI schemas, so that a client can validate a request before sending it.
 //!
-//! They follow from what each field already says of itself, so that none can be forgotten: an example that is an
-//! identity, a number, an amount, a province or a counterparty stands for all of them; words in backticks, when the example is one
-//! of them, are all that there are; `A to B` in the description of a whole number are its bounds.
+//! The constraints are derived from each field's documentation. An example that is an id, phone number, amount,
+//! province or counterparty selects that format. Values in backticks form an enumeration if the example is one of them.
+//! `A to B` in the description of an integer gives its range.
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -15,19 +14,19 @@ use utoipa::openapi::path::Parameter;
 use utoipa::openapi::schema::{ArrayItems, Object, Schema, SchemaType, Type};
 use utoipa::openapi::{OpenApi as Document, RefOr};
 
-/// A subscriber number with what may stand in front of it.
+/// A subscriber's phone number with its optional prefixes.
 const MSISDN: &str = "^(tel:)?([+]86)?(86)?1[0-9]{10}$";
-/// Yuan with at most two places, up to ten million.
+/// An amount in yuan with at most two decimals, up to ten million.
 const AMOUNT: &str = "^((0|[1-9][0-9]{0,6})([.][0-9]{1,2})?|10000000([.]0{1,2})?)$";
-/// What people read: nothing around it that can not be seen, no control character. What else may not be in it,
-/// such as what turns the direction of writing, no pattern says in a way that can be read.
+/// Human-readable text without surrounding whitespace or control characters. Other forbidden characters, such as
+/// bidirectional overrides, would make the pattern unreadable.
 const TEXT: &str = r"^\S([^\x00-\x1f\x7f-\x9f]*\S)?$";
 
-/// A counterparty, unless it is a province or one SP.
+/// A counterparty other than a province or a single SP.
 const COUNTERPARTY: &str =
     r"bank|ismp|recharge|upp|upp_accounts|billing|custody|carried_over|sp:\*|agent:[^\x00-\x1f\x7f-\x9f]{1,400}";
 
-/// An identity but for its letter: a moment from 2020 on, a province, a serial number.
+/// A generated id without its type letter: a time from 2020 on, a province and a serial number.
 static IDENTITY: LazyLock<String> = LazyLock::new(|| {
     const DAY: &str = "((0[1-9]|1[0-2])(0[1-9]|1[0-9]|2[0-8])|(0[13-9]|1[0-2])(29|30)|(0[13578]|1[02])31)";
     const LEAP_DAY: &str = "20([2468][048]|[357][26])0229";
@@ -37,13 +36,13 @@ static IDENTITY: LazyLock<String> = LazyLock::new(|| {
     format!("(20([2-7][0-9]|8[0-8]){DAY}|{LEAP_DAY}){TIME}-({provinces})-{SERIAL}$")
 });
 
-/// The two-digit codes of all provinces, that of the national platform first.
+/// Returns the two-digit codes of the national platform and all provinces.
 fn provinces() -> Vec<String> {
     let codes = std::iter::once(0).chain(ProvinceId::ALL);
     codes.map(|code| format!("{code:02}")).collect()
 }
 
-/// Says the forms of every parameter, and of every field that a body may hold.
+/// Adds constraints to every parameter and body field.
 pub(crate) fn say(document: &mut Document) {
     let mut asked = BTreeSet::new();
     for item in document.paths.paths.values_mut() {
@@ -78,7 +77,7 @@ pub(crate) fn say(document: &mut Document) {
             of_value(field, &description, example.as_ref());
         }
     }
-    // Of what is answered only words are said: a pattern would tie whoever reads it to the form of today.
+    // Responses get only enumerations, because a pattern would tie clients to the current formats.
     for (name, schema) in &mut components.schemas {
         for (field, description, example) in fields(schema).filter(|_| !asked.contains(name)) {
             if is(field, &Type::String) && field.enum_values.is_none() {
@@ -88,7 +87,7 @@ pub(crate) fn say(document: &mut Document) {
     }
 }
 
-/// Fields of an object, also of one that is put together, with their descriptions and examples.
+/// Returns the fields of an object or `allOf` schema, with their descriptions and examples.
 fn fields(schema: &mut RefOr<Schema>) -> Box<dyn Iterator<Item = (&mut Object, String, Option<Value>)> + '_> {
     match schema {
         RefOr::T(Schema::Object(object)) => Box::new(object.properties.values_mut().filter_map(|field| match field {
@@ -103,7 +102,7 @@ fn fields(schema: &mut RefOr<Schema>) -> Box<dyn Iterator<Item = (&mut Object, S
     }
 }
 
-/// The names of the schemas that this one mentions.
+/// Collects the names of the schemas that `schema` refers to.
 fn references(schema: &RefOr<Schema>, into: &mut BTreeSet<String>) {
     match schema {
         RefOr::Ref(reference) => {
@@ -124,7 +123,7 @@ fn references(schema: &RefOr<Schema>, into: &mut BTreeSet<String>) {
 
 fn of_parameter(parameter: &mut Parameter) {
     let description = parameter.description.clone().unwrap_or_default();
-    // The library writes a parameter's example and does not show it.
+    // utoipa serializes a parameter's example but has no accessor for it.
     let written = serde_json::to_value(&*parameter).expect("a parameter can be written as JSON");
     let example = written.get("example").cloned();
     if let Some(RefOr::T(Schema::Object(value))) = &mut parameter.schema {
@@ -132,7 +131,7 @@ fn of_parameter(parameter: &mut Parameter) {
     }
 }
 
-/// Says the form of one value.
+/// Adds the constraints of one value.
 fn of_value(value: &mut Object, description: &str, example: Option<&Value>) {
     if is(value, &Type::Integer) {
         if let Some((least, most)) = bounds(description) {
@@ -164,10 +163,10 @@ fn of_value(value: &mut Object, description: &str, example: Option<&Value>) {
     }
 }
 
-/// Says that the words in backticks are all there are, when the example is one of them and they are not examples too. A single
-/// word is a remark about that value and no list.
+/// Turns the values in backticks into an enumeration, if there are several, the example is one of them, and the
+/// description does not mark them as examples.
 fn of_its_words(value: &mut Object, description: &str, example: Option<&Value>) -> bool {
-    // Generators of clients refuse a list that has a word twice.
+    // Client generators reject an enumeration with duplicates.
     let mut seen = BTreeSet::new();
     let words: Vec<&str> = description.split('`').skip(1).step_by(2).filter(|word| seen.insert(*word)).collect();
     let is_open = ["such as", "and so on"].iter().any(|open| description.contains(open));
@@ -201,7 +200,7 @@ fn is_identity(example: &str) -> bool {
     example.len() == 27 && example.is_ascii() && example.as_bytes()[18] == b'-' && example.as_bytes()[21] == b'-'
 }
 
-/// `A to B` in a description.
+/// Parses the range `A to B` in a description.
 fn bounds(description: &str) -> Option<(usize, usize)> {
     let words: Vec<&str> = description.split([' ', ';', ',', '.']).collect();
     words.windows(3).find_map(|three| match three {
@@ -215,13 +214,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bounds_are_read_from_words() {
+    fn range_is_parsed_from_the_description() {
         assert_eq!(bounds("Texts shown, 1 to 500; 100 when not given"), Some((1, 500)));
         assert_eq!(bounds("Written to the log"), None);
     }
 
     #[test]
-    fn an_example_tells_the_form() {
+    fn example_selects_the_format() {
         let text = || Object::with_type(Type::String);
         let formed = |description: &str, example: &str| {
             let mut value = text();

@@ -1,5 +1,5 @@
-//! What the platform asks of SPs, for the OpenAPI document: notices of orders to deliver or cancel, and bill queries. They are
-//! sent by `mpss_gateways::sp`; a test holds the two together.
+//! OpenAPI descriptions of the requests that the platform sends to SPs: delivery and cancellation webhooks, and bill
+//! queries. `mpss_gateways::sp` sends them, and a test checks that both agree.
 
 use utoipa::openapi::OpenApi as Document;
 use utoipa::{OpenApi, ToSchema};
@@ -9,7 +9,7 @@ use utoipa::{OpenApi, ToSchema};
 #[schema(as = Notices)]
 #[allow(dead_code, reason = "described, never made")]
 struct Notices {
-    /// One or more, each of its own order.
+    /// One or more entries, each for a different order.
     notices: Vec<Notice>,
 }
 
@@ -18,13 +18,13 @@ struct Notices {
 #[schema(as = Notice)]
 #[allow(dead_code, reason = "described, never made")]
 struct Notice {
-    /// The same on every repetition: what was done once is answered again, not done again.
+    /// The idempotency key, identical in every retry. Do not process a repeated entry again; return the first result.
     #[schema(example = "44-1234")]
     notice_id: String,
-    /// Number of the event that tells the same at `GET /v1/sp/events`.
+    /// The number of the corresponding event at `GET /v1/sp/events`.
     #[schema(example = 34)]
     event_number: Option<u64>,
-    /// `deliver`: it is paid; or `cancel`: do not deliver, or take back.
+    /// `deliver`: the order is paid; or `cancel`: do not deliver, or revoke the delivery.
     #[schema(example = "deliver")]
     kind: String,
     /// The order.
@@ -36,19 +36,19 @@ struct Notice {
     /// The product.
     #[schema(example = "G20260101120000000-44-00001")]
     product_id: String,
-    /// Its title.
+    /// The product's title.
     #[schema(example = "电影票")]
     title: String,
     /// `bill_payment`, `lottery`, `card_sale`, `shopping`, `pay_per_use` or `ticketing`.
     #[schema(example = "ticketing")]
     application: String,
-    /// Number of pieces.
+    /// The quantity.
     #[schema(minimum = 1, example = 2)]
     quantity: u32,
     /// Amount paid, in yuan.
     #[schema(example = "70.00")]
     amount: String,
-    /// The bill that it pays.
+    /// The bill that the order pays.
     #[schema(example = "E-2026-10-008650")]
     bill_number: Option<String>,
     /// The draw that the bet is for.
@@ -57,18 +57,18 @@ struct Notice {
     /// Name, phone and address to ship to; absent when nothing is shipped.
     #[schema(value_type = Recipient, required = false)]
     recipient: Option<Recipient>,
-    /// Province that sold it.
+    /// The province that sold the product.
     #[schema(example = "44")]
     serving_province: String,
-    /// The buyer's number with its middle hidden.
+    /// The buyer's masked phone number.
     #[schema(example = "189****5678")]
     msisdn_masked: String,
-    /// Without an answer by then the order is reversed.
+    /// The time at which the order is reversed if the SP has not responded.
     #[schema(format = DateTime)]
     deliver_by: String,
 }
 
-/// Recipient of goods.
+/// The recipient of a shipment.
 #[derive(ToSchema)]
 #[schema(as = NoticeRecipient)]
 #[allow(dead_code, reason = "described, never made")]
@@ -84,16 +84,16 @@ struct Recipient {
     address: String,
 }
 
-/// The SP's answers.
+/// The SP's response to a webhook.
 #[derive(ToSchema)]
 #[schema(as = NoticeAnswers)]
 #[allow(dead_code, reason = "described, never made")]
 struct Answers {
-    /// One for each order; an order without one is asked about again.
+    /// One result per order. An order without a result is sent again.
     answers: Vec<NoticeAnswer>,
 }
 
-/// The SP's answer about one order.
+/// The SP's result for one order.
 #[derive(ToSchema)]
 #[schema(as = NoticeAnswer)]
 #[allow(dead_code, reason = "described, never made")]
@@ -106,7 +106,7 @@ struct NoticeAnswer {
     result: String,
 }
 
-/// A question about a bill.
+/// A bill query.
 #[derive(ToSchema)]
 #[schema(as = BillQuestion)]
 #[allow(dead_code, reason = "described, never made")]
@@ -115,7 +115,7 @@ struct BillQuestion {
     bill_query: BillQuery,
 }
 
-/// The bill that is asked about.
+/// The bill to look up.
 #[derive(ToSchema)]
 #[schema(as = BillQuery)]
 #[allow(dead_code, reason = "described, never made")]
@@ -126,12 +126,12 @@ struct BillQuery {
     /// The product that pays such bills.
     #[schema(example = "G20260101120000000-44-00001")]
     product_id: String,
-    /// Number of the bill, as the payer has typed it.
+    /// The bill number, as entered by the payer.
     #[schema(example = "E-2026-10-008650")]
     bill_number: String,
 }
 
-/// The SP's answer about a bill.
+/// The SP's response to a bill query.
 #[derive(ToSchema)]
 #[schema(as = BillAnswer)]
 #[allow(dead_code, reason = "described, never made")]
@@ -148,24 +148,25 @@ struct BillStanding {
     /// `due`, `paid` or `unknown`.
     #[schema(example = "due")]
     status: String,
-    /// In yuan; of a bill that is due.
+    /// The amount in yuan, if the bill is due.
     #[schema(example = "86.50")]
     amount: Option<String>,
-    /// Name of the customer, as far as it may be shown.
+    /// The customer's name, masked as you see fit.
     #[schema(example = "李*")]
     payer: Option<String>,
     /// Billing period.
     #[schema(example = "2026-10")]
     period: Option<String>,
-    /// Your number of the customer, the same from bill to bill: who has paid one with the password pays the next without.
+    /// Your id of the customer, identical on all their bills. A subscriber who has paid one bill with the password can
+    /// pay the next without it.
     #[schema(example = "C-771")]
     customer: Option<String>,
 }
 
 /// Orders to deliver or cancel (发货通知、撤销通知).
 ///
-/// Posted to your notice URL, signed with the platform's key (`GET /v1/keys`), and repeated until each order is answered. Answer
-/// within seconds; what takes longer is accepted first.
+/// Posted to your webhook URL, signed with the platform's key (`GET /v1/keys`), and retried until each order has a
+/// result. Respond within seconds; if delivery takes longer, accept the order first.
 #[utoipa::path(
     post, path = "notices", tag = "sp", operation_id = "receive_notices",
     request_body = Notices,
@@ -176,7 +177,7 @@ fn notices() {}
 
 /// Bill query (账单查询).
 ///
-/// Posted to the same URL when a subscriber looks up a bill; of SPs that have bills.
+/// Posted to the same URL when a subscriber looks up a bill. Only SPs with bill products receive it.
 #[utoipa::path(
     post, path = "bill_query", tag = "sp", operation_id = "answer_bill_query",
     request_body = BillQuestion,
@@ -189,7 +190,7 @@ fn bill_query() {}
 #[openapi(paths(notices, bill_query))]
 struct Webhooks;
 
-/// Adds them to the document.
+/// Adds the webhooks to the document.
 pub(crate) fn describe(document: &mut Document) {
     let webhooks = Webhooks::openapi();
     document.webhooks = Some(webhooks.paths);

@@ -1,4 +1,4 @@
-//! Purchases by the thousand.
+//! Batches of purchases.
 
 use axum::extract::State;
 use mpss_api_types::PlaceOrderRequest;
@@ -26,15 +26,15 @@ batch::described!(OrderBatch of OrderBatchRequest with PlaceOrderRequest);
 
 /// Place up to 1 000 orders.
 ///
-/// Each is what `POST /v1/orders` would be with its `request_id` as idempotency key, and counts as one request against
-/// the caller's rate. One that is refused holds up no other.
+/// Each entry is processed like `POST /v1/orders` with its `request_id` as idempotency key, and counts as one request
+/// against the caller's rate limit. A refused entry does not affect the others.
 #[utoipa::path(
     post, path = "/v1/order-batches", tag = "orders", operation_id = "place_orders",
     request_body = OrderBatch<'_>,
     responses((status = 200, description = "A result for each", body = BatchBody<'_>)),
 )]
 async fn place(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    // Nodes pass on its lines, one by one.
+    // Nodes forward single lines, never a batch.
     if call.is_forwarded() {
         return Err(EdgeCode::UnknownRoute.into());
     }
@@ -46,7 +46,7 @@ struct Orders;
 #[expect(clippy::large_enum_variant, reason = "nearly every line is the large one")]
 enum Order {
     Here(CallerRequest, PlaceOrder),
-    /// Of a product of another province.
+    /// A purchase of another province's product.
     Elsewhere(Box<ApiRequest>, ProvinceId),
 }
 

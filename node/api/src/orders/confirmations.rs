@@ -1,5 +1,5 @@
-//! Purchase confirmation (二次确认) by the code of the text, on a page, in a client or by voice (product §5, 6.3.1). By
-//! text it comes through the SMS door.
+//! Purchase confirmation (二次确认) with the code from an SMS, entered on a page, in an app or by voice (product §5,
+//! 6.3.1). A reply by SMS arrives at the inbound SMS endpoint instead.
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -21,7 +21,7 @@ const DECISIONS: [(&str, bool); 2] = [("agree", true), ("refuse", false)];
 
 /// Confirm or decline a purchase (二次确认).
 ///
-/// By the code of the text that asked. Three wrong codes decline every purchase that the subscriber is asked about.
+/// Requires the code from the confirmation SMS. Three wrong codes decline all of the subscriber's pending purchases.
 #[utoipa::path(
     post, path = "/v1/confirmations", tag = "orders", operation_id = "confirm_purchase",
     request_body = ConfirmOrderRequest<'_>,
@@ -37,7 +37,7 @@ pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> An
     if let Some(elsewhere) = api.home_elsewhere(msisdn)? {
         return api.forward(&call, elsewhere).await;
     }
-    // Another code under the same request id is another request.
+    // The request id covers the code, so that another code under the same key is a different request.
     let reply = api.home.confirm(call.request(key, &(&ask, code)), msisdn, code, agreed).await?;
     let Outcome::ConfirmationReply(word) = &reply.outcome else { return Err(unexpected(&reply)) };
     let body = ConfirmationResponse {

@@ -48,10 +48,10 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-/// Says that the preference was understood (RFC 7240).
+/// The response header that confirms a `Prefer` preference (RFC 7240).
 const PREFERENCE_APPLIED: HeaderName = HeaderName::from_static("preference-applied");
 
-/// The purchase, of a buyer who is in `asked_at` unless it says otherwise.
+/// Validates a purchase. The buyer's location defaults to `asked_at`.
 pub(super) fn validate_order(request: &PlaceOrderRequest<'_>, asked_at: ProvinceId) -> Result<PlaceOrder, Problem> {
     let account = match (&request.account_id, &request.account_kind) {
         (Some(_), Some(_)) => {
@@ -118,7 +118,7 @@ fn bill_of(request: &PlaceOrderRequest<'_>) -> Result<Option<Bill>, Problem> {
         (None, Some(_)) => Err(missing("bill_number")),
         (Some(number), Some(due)) => {
             let number = field::id("bill_number", number.as_str())?;
-            // Whose it is, is for its SP to say.
+            // Only the SP can identify the bill's customer.
             Ok(Some(Bill { number, amount: amount("bill_amount", due.as_str())?, customer: None }))
         }
     }
@@ -134,8 +134,8 @@ const CHANNELS: [(&str, Channel); 5] = [
 
 /// Place an order (购买).
 ///
-/// The home province pays for it. The answer may come before delivery is final. With `Prefer: return=minimal` it is a `Taken`:
-/// the order's id and status, which is cheaper for both sides.
+/// The buyer's home province debits the account. The response may be sent before delivery is final. With
+/// `Prefer: return=minimal` it is a `Taken`, which has only the order's id and status and is cheaper for both sides.
 #[utoipa::path(
     post, path = "/v1/orders", tag = "orders", operation_id = "place_order",
     request_body = PlaceOrderRequest<'_>,
@@ -144,8 +144,8 @@ const CHANNELS: [(&str, Channel); 5] = [
 pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;
     let ask: PlaceOrderRequest<'_> = call.json()?;
-    // A node that passes an order on says where it was asked; the body stays as it came, so that the
-    // same request is the same wherever it is repeated.
+    // The forwarding province is the default location. It travels in a header, so that the body and the request id are
+    // the same at every node.
     let order = validate_order(&ask, call.forwarded_by().unwrap_or_else(|| api.here()))?;
     api.admit(order.msisdn.number())?;
     if let Some(elsewhere) = api.elsewhere(order.product.province()) {
@@ -164,7 +164,7 @@ pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Answ
 
 /// Get an order.
 ///
-/// With `Prefer: wait=N` the answer waits up to N seconds for a final status.
+/// With `Prefer: wait=N` the request waits up to N seconds for a final status.
 #[utoipa::path(
     get, path = "/v1/orders/{id}", tag = "orders", operation_id = "show_order",
     params(
@@ -185,7 +185,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     Ok(response)
 }
 
-/// Says that a wait was understood.
+/// Adds the header that confirms `Prefer: wait`.
 pub(super) fn preference_applied(response: &mut Response, wait: Duration) {
     let applied = HeaderValue::from_str(&format!("wait={}", wait.as_secs())).expect("digits are ASCII");
     response.headers_mut().insert(PREFERENCE_APPLIED, applied);
@@ -193,7 +193,7 @@ pub(super) fn preference_applied(response: &mut Response, wait: Duration) {
 
 /// Reverse an order (冲正).
 ///
-/// The money goes back as if it had never been taken.
+/// Returns the money as if it had never been debited.
 #[utoipa::path(
     post, path = "/v1/orders/{id}/reversal", tag = "orders", operation_id = "reverse_order",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
@@ -209,7 +209,7 @@ pub(crate) async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> An
     api.order_changed(&reply, id).await
 }
 
-/// An order with the refund that was asked for.
+/// A refund and its order.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Refund)]
 pub(crate) struct RefundBody {
@@ -224,7 +224,7 @@ pub(crate) struct RefundBody {
 
 /// Refund an order (退款).
 ///
-/// In whole or in part, the way it was paid.
+/// Refunds all or part of the amount to the account that paid.
 #[utoipa::path(
     post, path = "/v1/orders/{id}/refunds", tag = "orders", operation_id = "refund_order",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
@@ -261,7 +261,7 @@ pub(crate) struct DeliveryAsk<'a> {
 
 /// Report the delivery result of an order.
 ///
-/// For an SP that answers a delivery notice later. A late result changes nothing.
+/// For an SP that reports the result after the delivery webhook. A late result has no effect.
 #[utoipa::path(
     post, path = "/v1/orders/{id}/delivery", tag = "orders", operation_id = "record_delivery",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
@@ -275,7 +275,7 @@ pub(crate) async fn deliver(State(api): State<ApiState>, call: ApiRequest) -> An
     if let Some(reason) = &ask.reason {
         text::text("reason", reason.as_str(), text::REASON_CHARS_MAX)?;
     }
-    // The command skips unknown orders, so it would wait for an approval in vain.
+    // The command ignores unknown orders, so check first rather than create a pointless approval request.
     let is_known = api.context.replica.read_linearizable_about(id, |state| state.order(id).is_some()).await;
     if !is_known.map_err(RequestError::from)? {
         return Err(Problem::refused(Refusal::OrderNotFound).of_path());
@@ -287,13 +287,13 @@ pub(crate) async fn deliver(State(api): State<ApiState>, call: ApiRequest) -> An
 }
 
 impl ApiParts {
-    /// The order that a reply is about. The change has happened: when this replica can not show it in
-    /// time, the caller has to ask again, not to believe that nothing was done.
+    /// Returns the order that `reply` changed. If this replica cannot read it in time, the outcome is reported as
+    /// unknown.
     pub(super) async fn order_of(&self, reply: &Reply, id: OrderId) -> Result<OrderFound, Problem> {
         self.after_reply(reply, id, |state| OrderFound::find(state, id)).await
     }
 
-    /// What `look` finds of the order that a reply is about.
+    /// Reads the order that `reply` changed with `look`, loading it from the journal if it was evicted.
     pub(super) async fn after_reply<R>(
         &self,
         reply: &Reply,
@@ -308,7 +308,7 @@ impl ApiParts {
         found.map_err(|_| EdgeCode::OutcomeUnknown)?.ok_or_else(|| Problem::refused(Refusal::OrderNotFound).of_path())
     }
 
-    /// The same in short.
+    /// Returns the id and status of the order that `reply` created.
     pub(super) async fn order_taken(&self, reply: &Reply) -> Result<Taken, Problem> {
         let Outcome::Order(id) = reply.outcome else { return Err(unexpected(reply)) };
         let look = |state: &mpss_domain::State| Some(state.order(id)?.as_of(reply.index).status.name());
@@ -316,21 +316,20 @@ impl ApiParts {
         Ok(Taken { order_id: field::Shown(id), award_id: None, status, log_index: reply.index })
     }
 
-    /// The order that a reply has changed, as the answer to whoever asked for that.
+    /// Returns the response for an order that `reply` changed.
     pub(super) async fn order_changed(&self, reply: &Reply, id: OrderId) -> Answer {
         let found = self.order_of(reply, id).await?;
         Ok(response::changed(StatusCode::OK, &found.as_of(reply.index), reply))
     }
 
-    /// The order now, or when it is final, whichever comes first within `wait`.
+    /// Returns the order once it is final, or as it is after `wait`.
     async fn order_now(&self, id: OrderId, wait: Duration) -> Result<(OrderFound, u64), Problem> {
         let look = |state: &mpss_domain::State| OrderFound::find(state, id);
         let found = self.now_or_final(id, wait, look, OrderFound::is_final).await?;
         found.ok_or_else(|| Problem::refused(Refusal::OrderNotFound).of_path())
     }
 
-    /// What `look` finds now, or when it is final, whichever comes first within `wait`; and the log entry it
-    /// shows.
+    /// Returns the result of `look` once it is final, or as it is after `wait`, with the log index of the read.
     pub(super) async fn now_or_final<F: Clone + Send>(
         &self,
         id: impl Into<Name>,
@@ -345,14 +344,14 @@ impl ApiParts {
         if wait.is_zero() || is_final(&found) {
             return Ok(Some((found, index)));
         }
-        // Without a place the question is answered at once: waiting is a wish, not a duty.
+        // `Prefer: wait` is optional, so respond immediately if too many requests are waiting.
         let Some(_place) = self.waits.enter() else { return Ok(Some((found, index))) };
         let mut changes = replica.watch();
         let mut over = self.context.seams.clock.sleep(wait);
         loop {
             changes.borrow_and_update();
             match replica.read(look) {
-                // Nobody waits for what is no longer kept.
+                // The record was evicted or pruned.
                 None => return Ok(Some((found, index))),
                 Some(newer) => (found, index) = newer,
             }

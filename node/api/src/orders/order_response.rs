@@ -1,4 +1,4 @@
-//! An order as callers see it, at any log entry of its life.
+//! Conversion of an order to its API response, as of any log index.
 
 use std::fmt;
 
@@ -18,7 +18,7 @@ use utoipa::ToSchema;
 use crate::fulfilment::shipping::order_shipment;
 use crate::staff::approvals::order_approval;
 
-/// An order, taken out of the state to be shown.
+/// A snapshot of an order and its related rows.
 #[derive(Debug, Clone)]
 pub(crate) struct OrderFound {
     order: Order,
@@ -34,12 +34,12 @@ pub(crate) struct OrderFound {
 }
 
 impl OrderFound {
-    /// Copies what is needed, so that nothing is written while the state is held.
+    /// Copies the order out of the state, so that serialization does not hold the state.
     pub(crate) fn find(state: &State, id: OrderId) -> Option<Self> {
         let order = state.order(id)?;
         let account_kind = match order.account {
             AccountSelector::Kind(kind) => Some(kind),
-            // Of another province's account the id is all that is known here.
+            // The kind of another province's account is unknown here.
             AccountSelector::Id(id) => state.account(id).map(|account| account.kind),
         };
         let terms = state.terms_of(order).cloned();
@@ -58,17 +58,17 @@ impl OrderFound {
         })
     }
 
-    /// True when nothing more happens by itself.
+    /// Returns `true` if the order's status is final.
     pub(crate) fn is_final(&self) -> bool {
         self.order.status.is_final()
     }
 
-    /// The order as it was after the change at `index`; the same for ever after.
+    /// Returns the order as it was after log entry `index`. The result never changes.
     pub(crate) fn as_of(&self, index: u64) -> OrderResponse {
         self.body(self.order.as_of(index), index, None)
     }
 
-    /// The order as it is now, seen at log entry `index`.
+    /// Returns the current order, read at log entry `index`.
     pub(crate) fn now(&self, index: u64) -> OrderResponse {
         let order = &self.order;
         let clock = (order.waits_until > LogTime(0) && !self.is_final()).then(|| Text::new(&order.waits_until));
@@ -80,7 +80,7 @@ impl OrderFound {
         }
     }
 
-    /// The amount of one refund, and where it stood after log entry `index`.
+    /// Returns the amount of one refund and its status after log entry `index`.
     pub(crate) fn refund(&self, refund: mpss_domain::RefundId, index: u64) -> Option<RefundPart> {
         let mut part: Option<RefundPart> = None;
         for entry in self.order.as_of(index).timeline {
@@ -175,14 +175,13 @@ fn timeline(entries: &[TimelineEntry]) -> Vec<TimelineItem> {
     entries.iter().map(item).collect()
 }
 
-/// Was the order delivered from our own stock? Then nobody was asked: it is delivered in the step that
-/// asks, and no SP answers that fast.
+/// Returns `true` if the order was delivered from stock, which happens in the same log entry that requests delivery.
 fn is_from_stock(timeline: &[TimelineEntry]) -> bool {
     let index = |event| timeline.iter().find(|entry| entry.event == event).map(|entry| entry.index);
     index(OrderEvent::Delivered).is_some_and(|delivered| index(OrderEvent::DeliveryAsked) == Some(delivered))
 }
 
-/// An event in words.
+/// The human-readable description of an order event.
 #[derive(Debug)]
 struct Detail {
     event: OrderEvent,
@@ -227,7 +226,7 @@ impl fmt::Display for Detail {
 #[derive(Debug, Clone, Serialize, ToSchema)]
 #[schema(as = RefundPart)]
 pub(crate) struct RefundPart {
-    /// Its id.
+    /// The refund's id.
     #[schema(value_type = String, example = "R20260101120000000-44-00001")]
     refund_id: Shown<mpss_domain::RefundId>,
     /// Amount in yuan.

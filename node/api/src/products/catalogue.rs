@@ -1,5 +1,5 @@
-//! The catalogue: products that a subscriber may buy here and now, and why the rest is hidden. The rule is the domain's
-//! one function, the same that sells.
+//! The catalogue: the products that a subscriber may buy, and why others are hidden. It uses the same visibility rule
+//! as a purchase.
 
 use axum::extract::State;
 use mpss_api_types::{CatalogueProduct, CatalogueResponse, HiddenProduct};
@@ -21,7 +21,7 @@ pub(crate) fn routes() -> Vec<Route> {
 
 /// List the products available to a subscriber.
 ///
-/// Here and now, by home province and location.
+/// Availability depends on the subscriber's home province and current location.
 #[utoipa::path(
     get, path = "/v1/catalogue", tag = "catalogue", operation_id = "show_catalogue",
     params(
@@ -52,7 +52,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
         let hides = hidden_because(&view, product, belonging.home, location);
         match hides {
             None => products.push(shown(&view, product)),
-            // Goods that are not on sale are their SP's business.
+            // Unpublished products are not disclosed.
             Some(_) if product.status != ProductStatus::Published => {}
             Some((because, reason)) if explain => {
                 hidden.push(HiddenProduct {

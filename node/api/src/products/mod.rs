@@ -1,4 +1,4 @@
-//! Products: upload, change, review, publish, withdraw, delete, show (product specification §3).
+//! Product endpoints: upload, change, review, publish, withdraw, delete and get (product specification §3).
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -38,11 +38,11 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-/// Products on one page at most.
+/// The maximum page size.
 const PAGE_MAX: usize = 500;
-/// Products on one page when nothing is said.
+/// The default page size.
 const PAGE_USUAL: usize = 100;
-/// Longest delivery deadline, in ms: a day.
+/// The maximum delivery deadline: one day, in ms.
 const DELIVERY_DEADLINE_MS_MAX: u32 = 86_400_000;
 
 const APPLICATIONS: [(&str, Application); 6] = {
@@ -93,8 +93,7 @@ fn product_response(product: &Product, log_index: u64) -> ProductResponse {
     }
 }
 
-/// As it is told to the uploader: everything is in the request and the id, so the first answer can
-/// be given again at any time.
+/// Returns the response to an upload. It depends only on the request and the id, so a replay is identical.
 fn upload_response(id: ProductId, terms: &Terms, by: &str, log_index: u64) -> ProductResponse {
     ProductResponse {
         product_id: id.to_string(),
@@ -114,7 +113,7 @@ fn upload_response(id: ProductId, terms: &Terms, by: &str, log_index: u64) -> Pr
     }
 }
 
-/// Has a product recorded whose uploader is known.
+/// Proposes a new product for an authenticated caller.
 pub(super) async fn record(api: &ApiState, request: CallerRequest, ask: &ProductRequest<'_>) -> Answer {
     let (terms, by) = (validate_terms(ask)?, request.caller.name().map(|name| name.to_string()).unwrap_or_default());
     let verb = Verb::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms: terms.clone() });
@@ -126,7 +125,7 @@ pub(super) async fn record(api: &ApiState, request: CallerRequest, ask: &Product
 
 /// Upload a product for review.
 ///
-/// Someone else has to review it before it can be published.
+/// Another user must review the product before it can be published.
 #[utoipa::path(
     post, path = "/v1/products", tag = "catalogue", operation_id = "upload_product",
     request_body = ProductRequest<'_>,
@@ -142,8 +141,8 @@ pub(crate) async fn upload(State(api): State<ApiState>, call: ApiRequest) -> Ans
 
 /// Change a product.
 ///
-/// The change goes back to review, and until it has passed nothing is sold; another delivery deadline alone needs no
-/// review. Orders keep what they bought.
+/// The product returns to review and is not sold until approved. Changing only the delivery deadline needs no review.
+/// Existing orders keep their terms.
 #[utoipa::path(
     put, path = "/v1/products/{id}", tag = "catalogue", operation_id = "change_product",
     params(("id" = String, Path, description = "The product", example = "G20260101120000000-44-00001")),
@@ -168,7 +167,7 @@ pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Ans
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }
 
-/// Of the two things an upload names only the product is in the path.
+/// Returns 404 for a missing product only, because the SP is named in the body.
 fn missing_product(problem: Problem) -> Problem {
     if problem.code() == Refusal::ProductNotFound.code() { problem.of_path() } else { problem }
 }
@@ -192,19 +191,19 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ProductPage)]
 pub(crate) struct ProductPage {
-    /// By id.
+    /// The products, ordered by id.
     products: Vec<ProductResponse>,
     /// Cursor of the next page; absent on the last one.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     next_cursor: Option<String>,
-    /// Position in the province's log that this shows.
+    /// The log index at which this was read.
     log_index: u64,
 }
 
 /// List products.
 ///
-/// Those of the province whose node is asked.
+/// Returns the products of this province.
 #[utoipa::path(
     get, path = "/v1/products", tag = "catalogue", operation_id = "list_products",
     params(
@@ -237,14 +236,14 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answe
     Ok(response::found(&ProductPage { products, next_cursor, log_index: index }))
 }
 
-/// A product that moved on.
+/// The result of changing a product's status.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = ProductMoved)]
 pub(crate) struct ProductMoved {
     /// Id of the product.
     #[schema(value_type = String, example = "G20260101120000000-44-00001")]
     product_id: Shown<ProductId>,
-    /// Its status after it.
+    /// The new status.
     #[schema(example = "approved")]
     status: &'static str,
     /// Position in the province's log.
@@ -315,7 +314,7 @@ pub(crate) async fn withdraw(State(api): State<ApiState>, call: ApiRequest) -> A
 
 /// Delete a product that is not on sale.
 ///
-/// Orders keep what they bought, and its id is never used again.
+/// Existing orders keep their terms, and the id is never reused.
 #[utoipa::path(
     post, path = "/v1/products/{id}/delete", tag = "catalogue", operation_id = "delete_product",
     params(("id" = String, Path, description = "The product", example = "G20260101120000000-44-00001")),
@@ -329,7 +328,7 @@ pub(crate) async fn delete(State(api): State<ApiState>, call: ApiRequest) -> Ans
         .await
 }
 
-/// One step of a product's life: the status after it is known from the step itself.
+/// Proposes a status change. The new status follows from the command, so it is not read back.
 async fn step(api: &ApiState, request: CallerRequest, product: ProductId, verb: Verb, status: &'static str) -> Answer {
     let reply = api.propose(request, verb).await.map_err(Problem::of_path)?;
     let body = ProductMoved { product_id: Shown(product), status, log_index: reply.index };

@@ -1,6 +1,5 @@
-//! National goods as a province shows them: from its copies, and what the national platform says has changed since. While
-//! there are no copies — no replica keeps them before state version 4, and the first have not come yet — it is asked for
-//! all of them. What it says is kept for a moment.
+//! National products in a province's catalogue: the replicated copies plus newer changes from the national platform.
+//! Until the first copies arrive, the whole national catalogue is fetched instead. Responses are cached briefly.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,11 +15,11 @@ use serde::Deserialize;
 
 use crate::api_state::ApiParts;
 
-/// How long what the national platform said is shown again. Also after it did not answer, so that
-/// its silence does not make every look at a catalogue slow.
+/// The time for which a response of the national platform is cached. Failures are cached too, so that an outage does
+/// not slow down every catalogue request.
 const FRESH: Duration = Duration::from_secs(2);
 
-/// A national product as a province knows it.
+/// Converts a replicated national product to a catalogue entry.
 fn national_product((product, sp): &(NationalProduct, NationalSp)) -> CatalogueProduct {
     CatalogueProduct {
         product_id: product.id.to_string(),
@@ -40,7 +39,7 @@ fn national_product((product, sp): &(NationalProduct, NationalSp)) -> CatalogueP
 /// Cached catalogue of the national platform.
 #[derive(Default)]
 pub(crate) struct NationalGoods {
-    /// Of all its goods, while there are no copies.
+    /// The whole catalogue, used while there are no copies.
     all: Mutex<Kept<Vec<CatalogueProduct>>>,
     /// Changes newer than the copies.
     news: Mutex<Kept<News>>,
@@ -64,15 +63,15 @@ struct News {
     changes: Vec<GoodsChange>,
 }
 
-/// The part of the national platform's catalogue that is looked at.
+/// The fields of the national platform's catalogue that are read here.
 #[derive(Deserialize)]
 struct NationalCatalogue {
     products: Vec<CatalogueProduct>,
 }
 
 impl ApiParts {
-    /// The national goods as they can be known here; `None` when there are no copies and the national platform does
-    /// not answer. National goods are for everyone, so what it says of one subscriber holds for all.
+    /// Returns the national products, or `None` if there are no copies and the national platform does not respond. They
+    /// are visible to all subscribers, so one cached response serves all.
     pub(crate) async fn national_goods(&self, view: &State, msisdn: Msisdn) -> Option<Vec<CatalogueProduct>> {
         let upto = view.national_goods_upto();
         if upto == 0 {
@@ -80,8 +79,8 @@ impl ApiParts {
             let understand = |body: &[u8]| Some(serde_json::from_slice::<NationalCatalogue>(body).ok()?.products);
             return self.said(&self.goods.all, path, None, understand).await.map(|goods| (*goods).clone());
         }
-        // The leader has the copies brought up to date; what has happened since it last asked is looked at here, so
-        // that nobody is shown what was withdrawn a moment ago. Without an answer the copies are what there is.
+        // The leader updates the copies periodically. Newer changes are fetched here, so that a product that was just
+        // withdrawn is not shown. Without a response, the copies are used alone.
         let path = format!("/v1/national-goods?after={upto}");
         let understand = |body: &[u8]| {
             let told: ChangesBody = serde_json::from_slice(body).ok()?;
@@ -90,13 +89,13 @@ impl ApiParts {
         };
         let patience = self.context.settings.dispatch.try_deadline();
         let news = self.said(&self.goods.news, path, Some(patience), understand).await;
-        // News of before the copies came would bring back what they have replaced.
+        // Cached changes older than the copies would undo newer ones.
         let news = news.filter(|news| news.upto > upto);
         let changes = news.as_ref().map_or(&[][..], |news| &news.changes);
         Some(view.national_goods_with(changes).iter().map(national_product).collect())
     }
 
-    /// Cached answer of the national platform, refreshed when it is too old.
+    /// Returns the cached response of the national platform, refreshing it if it is stale.
     async fn said<T>(
         &self,
         kept: &Mutex<Kept<T>>,
@@ -108,7 +107,7 @@ impl ApiParts {
         {
             let mut kept = kept.lock();
             let fresh = kept.at.is_some_and(|at| now.saturating_sub(at) < FRESH);
-            // While one asks, the others take what there is.
+            // While one request refreshes the cache, the others use the old value.
             if fresh || (kept.asking && (kept.said.is_some() || patience.is_some())) {
                 return kept.said.clone();
             }
@@ -137,7 +136,7 @@ impl ApiParts {
     }
 }
 
-/// Notes that nobody asks any more, also when the asker's own caller hangs up.
+/// Clears the refresh flag on drop, even if the request is cancelled.
 struct Asking<'a, T>(&'a Mutex<Kept<T>>);
 
 impl<T> Drop for Asking<'_, T> {

@@ -1,5 +1,4 @@
-//! Replication of national products to the provinces: the national platform tells what has changed since a number, and
-//! a province's leader asks (product §3).
+//! Replication of national products: each province's leader polls the national platform for changes (product §3).
 
 use axum::extract::State;
 use mpss_core::national_goods::ChangesBody;
@@ -18,7 +17,7 @@ pub(crate) fn routes() -> Vec<Route> {
 
 /// List changes to national products.
 ///
-/// Since a given number. A province forwards the request to the national platform.
+/// Returns the changes after a given number. A province forwards the request to the national platform.
 #[utoipa::path(
     get, path = "/v1/national-goods", tag = "catalogue", operation_id = "list_national_goods_changes",
     params(

@@ -1,5 +1,5 @@
-//! The bank's interface (product §5, 6.1.2 and 6.1.3): the bank binds and unbinds cards, pushes top-ups in, and freezes
-//! accounts. Every request is signed with the key agreed with it.
+//! Endpoints for the bank (product §5, 6.1.2 and 6.1.3): bind and unbind cards, push top-ups and freeze accounts. Each
+//! request is signed with the shared key.
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -48,11 +48,11 @@ pub(crate) struct BindAsk<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, example = "01020000")]
     bank: Str<'a>,
-    /// What stands for the card between the bank and us, never the card's own number: 13 to 19 digits.
+    /// The token that the bank issued for the card, never the card number: 13 to 19 digits.
     #[serde(borrow)]
     #[schema(value_type = String, example = "6200000000000000001")]
     card_token: Str<'a>,
-    /// The card's last four digits, as the subscriber may be shown them.
+    /// The last four digits of the card, for display to the subscriber.
     #[serde(borrow)]
     #[schema(value_type = String, example = "1234")]
     card_last_four: Str<'a>,
@@ -60,9 +60,9 @@ pub(crate) struct BindAsk<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, example = "pre_freeze")]
     mode: Str<'a>,
-    /// The bank has checked that the number is the card holder's.
+    /// True if the bank has verified that the phone number belongs to the card holder.
     holder_checked: bool,
-    /// The wish of the subscriber that this answers, when it answers one.
+    /// The subscriber's binding request that this responds to, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "Q20260101120000000-44-00001")]
     wish_id: Option<Str<'a>>,
@@ -74,7 +74,7 @@ const MODES: [(&str, bool); 2] = [("real_time", false), ("pre_freeze", true)];
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Binding)]
 pub(crate) struct BindingBody {
-    /// Its id.
+    /// The binding's id.
     #[schema(value_type = String, example = "B20260101120000000-44-00001")]
     binding_id: Shown<BindingId>,
     /// `waiting`, `active`, `refused`, `lapsed` or `ended`.
@@ -86,11 +86,11 @@ pub(crate) struct BindingBody {
     /// The card's last four digits.
     #[schema(example = "1234")]
     card_last_four: String,
-    /// The account on it, once it is active.
+    /// The bank account, once the binding is active.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "A20260101120000000-44-00001")]
     account_id: Option<Shown<AccountId>>,
-    /// Position in the home province's log that this shows.
+    /// The home province's log index at which this was read.
     log_index: u64,
 }
 
@@ -123,7 +123,7 @@ pub(crate) fn digits<'a>(
     Err(Problem::field(EdgeCode::InvalidText, name, what))
 }
 
-/// A card as the bank tells of it.
+/// Validates the card fields of a bank's request.
 pub(crate) fn card(bank: &Str<'_>, token: &Str<'_>, last_four: &Str<'_>, mode: &Str<'_>) -> Result<Card, Problem> {
     Ok(Card {
         bank: digits("bank", bank.as_str(), 8..=11)?.to_owned(),
@@ -177,7 +177,7 @@ pub(crate) async fn bind(State(api): State<ApiState>, call: ApiRequest) -> Answe
     Ok(response::created(&body, &reply, &format!("/v1/bank/bindings/{id}")))
 }
 
-/// The wish is named by a field, all else by what the wish is about.
+/// Attributes errors about the binding request to the field that names it.
 fn of_binding_request(not_done: RequestError) -> Problem {
     let problem = Problem::from(not_done);
     if problem.code().starts_with("wish_") { problem.blaming("wish_id") } else { problem }
@@ -201,9 +201,9 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     Ok(response::found(&found.ok_or_else(|| Problem::refused(Refusal::BindingNotFound).of_path())?))
 }
 
-/// End a card binding.
+/// Revoke a card binding.
 ///
-/// The account on the card is closed. Called by the bank.
+/// Closes the account on the card. Called by the bank.
 #[utoipa::path(
     post, path = "/v1/bank/bindings/{id}/end", tag = "bank", operation_id = "unbind_card",
     params(
@@ -219,11 +219,11 @@ pub(crate) async fn unbind(State(api): State<ApiState>, call: ApiRequest) -> Ans
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }
 
-/// A binding that ended.
+/// A revoked binding.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = BindingEnded)]
 pub(crate) struct BindingEndedBody {
-    /// Its id.
+    /// The binding's id.
     #[schema(value_type = String, example = "B20260101120000000-44-00001")]
     binding_id: Shown<BindingId>,
     /// Position in the home province's log.
@@ -243,13 +243,13 @@ pub(crate) struct PushAsk<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, example = "50.00")]
     amount: Str<'a>,
-    /// The bank's own number of it, by which it is found in the bank's file.
+    /// The bank's reference, which identifies the top-up in its reconciliation file.
     #[serde(borrow, default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "20260101000042")]
     bank_reference: Option<Str<'a>>,
 }
 
-/// Money that was pushed in.
+/// A top-up that the bank has pushed.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = PushedTopUp)]
 pub(crate) struct PushedBody {
@@ -291,7 +291,7 @@ pub(crate) async fn push(State(api): State<ApiState>, call: ApiRequest) -> Answe
 #[serde(deny_unknown_fields)]
 #[schema(as = FreezeByBank)]
 pub(crate) struct FreezeAsk<'a> {
-    /// It is unfrozen by itself then (RFC 3339).
+    /// The time at which the account is unfrozen automatically (RFC 3339).
     #[serde(borrow, default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     until: Option<Str<'a>>,
@@ -319,8 +319,8 @@ pub(crate) async fn freeze(State(api): State<ApiState>, call: ApiRequest) -> Ans
 
 /// Unfreeze the account on a card (解冻).
 ///
-/// Called by the bank. Ends a freeze that the bank or customer service has ordered, which the payment password does not; one of
-/// the subscriber's own stays.
+/// Called by the bank. Lifts a freeze ordered by the bank or customer service, which the payment password cannot lift.
+/// A freeze ordered by the subscriber remains.
 #[utoipa::path(
     post, path = "/v1/bank/bindings/{id}/unfreeze", tag = "bank", operation_id = "unfreeze_by_bank",
     params(
@@ -336,7 +336,7 @@ pub(crate) async fn unfreeze(State(api): State<ApiState>, call: ApiRequest) -> A
     account_answer(&api, StatusCode::OK, &reply).await
 }
 
-/// The account that a binding has opened.
+/// Returns the account of an active binding.
 async fn account_on(api: &ApiState, binding: BindingId) -> Result<AccountId, Problem> {
     let look = |state: &ProvinceState| state.binding(binding).map(|binding| binding.status);
     match api.context.replica.read_linearizable(look).await.map_err(RequestError::from)? {
@@ -354,19 +354,19 @@ pub(crate) struct ConfirmAsk<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, example = "18912345678")]
     msisdn: Str<'a>,
-    /// The six digits of the text.
+    /// The six-digit code from the SMS.
     #[serde(borrow)]
     #[schema(value_type = String, required = true, pattern = "^[0-9]{6}$", example = "042042")]
     code: Secret<'a>,
-    /// Six digits: the new payment password, or the present one when the subscriber has one.
+    /// Six digits: the subscriber's payment password, or a new one if there is none yet.
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{6}$")]
     payment_password: Secret<'a>,
-    /// Most that can be spent in a day, in yuan; the ceiling when not given.
+    /// The daily spending limit, in yuan. Defaults to the policy's maximum.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "500.00")]
     daily_limit: Option<Str<'a>>,
-    /// Most that one payment may be, in yuan; the ceiling when not given.
+    /// The limit per payment, in yuan. Defaults to the policy's maximum.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "200.00")]
     per_payment_limit: Option<Str<'a>>,
@@ -374,7 +374,7 @@ pub(crate) struct ConfirmAsk<'a> {
 
 /// Confirm a card binding.
 ///
-/// With the code that was sent to the number; the bank account is open then (product §5, 6.1.2).
+/// Requires the code that was sent by SMS, and opens the bank account (product §5, 6.1.2).
 #[utoipa::path(
     post, path = "/v1/bindings/confirm", tag = "accounts", operation_id = "confirm_binding",
     request_body = ConfirmAsk<'_>,

@@ -1,4 +1,5 @@
-//! Balance enquiry for a bound card: asked at the bank, for nothing is kept of it here (product specification §2).
+//! Balance enquiry for a bound card. The bank is queried each time, because the balance is not stored here (product
+//! specification §2).
 
 use axum::extract::State;
 use mpss_core::amount::Yuan;
@@ -33,11 +34,11 @@ pub(crate) struct BankBalanceBody {
     /// Available balance, in yuan.
     #[schema(value_type = String, example = "1234.56")]
     available: Yuan,
-    /// Ledger balance in yuan, when the bank gives it.
+    /// Ledger balance in yuan, if the bank reports it.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "1300.00")]
     ledger: Option<Yuan>,
-    /// Time of the bank's answer.
+    /// Time of the enquiry.
     #[schema(value_type = String, format = DateTime)]
     as_of: Shown<LogTime>,
 }
@@ -52,7 +53,7 @@ fn card_of(state: &ProvinceState, id: AccountId) -> Result<Card, Refusal> {
 
 /// Get the balance of a bound card.
 ///
-/// Asked at the bank.
+/// Queries the bank.
 #[utoipa::path(
     get, path = "/v1/accounts/{id}/bank-balance", tag = "accounts", operation_id = "show_bank_balance",
     params(("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001")),

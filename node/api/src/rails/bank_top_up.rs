@@ -1,4 +1,5 @@
-//! Top-up from the subscriber's own bank account (银行卡充值): taken here, asked of the bank by the driver of calls.
+//! Top-up from the subscriber's own bank account (银行卡充值). It is accepted here, and the bank is called in the
+//! background.
 
 use mpss_api_types::TopUpRequest;
 use mpss_domain::{AccountId, Money};
@@ -13,7 +14,7 @@ use crate::errors::of_path;
 
 const BY_BANK_CARD: &str = "by bank card";
 
-/// What a top-up by bank card needs of its request; nothing of another one belongs to it.
+/// Returns the amount and password of a top-up by bank card, and rejects the fields of other methods.
 pub(crate) fn paid_by(ask: &TopUpRequest<'_>, money: Option<Money>) -> Result<(Money, PaymentPassword), Problem> {
     only_fields(ask, &["amount", "payment_password"], BY_BANK_CARD)?;
     let money = needed("amount", money, BY_BANK_CARD)?;
@@ -21,7 +22,7 @@ pub(crate) fn paid_by(ask: &TopUpRequest<'_>, money: Option<Money>) -> Result<(M
     Ok((money, field::password("payment_password", password.reveal())?))
 }
 
-/// Takes a top-up of so much into an account. What becomes of it is told by the subscriber's text, and to whoever asks.
+/// Accepts a top-up by bank card. The result is sent by SMS and can be queried.
 pub(crate) async fn take(
     api: &ApiState,
     call: &ApiRequest,

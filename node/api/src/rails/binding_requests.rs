@@ -1,6 +1,6 @@
-//! Card-binding requests (绑卡申请). 绑卡申请: a subscriber asks from our side for a card to be bound; the bank is
-//! told, and answers at its own door (product §2; source §5.1). The card's number stands in the clear in the
-//! request's body, and in what the bank is told.
+//! Card-binding requests (绑卡申请). A subscriber requests a binding, the bank is notified, and it responds at its own
+//! endpoint (product §2; source §5.1). The card number is plaintext only in the request and in the notification to the
+//! bank.
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -51,7 +51,7 @@ fn current_response(binding_request: &BindingRequest, log_index: u64) -> Binding
     }
 }
 
-/// As it was when it was asked for; the same for ever after.
+/// Returns the binding request as it was when created, so that a replay is identical.
 fn initial_response(binding_request: &BindingRequest, log_index: u64) -> BindingRequestResponse {
     BindingRequestResponse {
         status: BindingRequestStatus::Waiting.name().to_owned(),
@@ -63,8 +63,8 @@ fn initial_response(binding_request: &BindingRequest, log_index: u64) -> Binding
 
 /// Request a card binding (绑卡申请).
 ///
-/// For the subscriber's number. The bank is notified, and binds the card or says why not; a binding is confirmed with
-/// the code of a text.
+/// The phone number must be the subscriber's own. The bank is notified and either binds the card or gives a reason. The
+/// subscriber confirms the binding with a code sent by SMS.
 #[utoipa::path(
     post, path = "/v1/bindings", tag = "accounts", operation_id = "ask_binding",
     request_body = BindCardRequest<'_>,
@@ -86,14 +86,14 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
         return Err(Problem::refused(Refusal::RailUnavailable));
     }
     let safe = api.context.pins.as_ref().ok_or_else(|| Problem::edge(EdgeCode::VaultClosed))?;
-    // The keyed digest stands for the number, which is not written.
+    // The request id covers a keyed digest, because the card number must not be stored in plaintext.
     let request = call.request(key, &(&ask, safe.digest([number.digits()])));
     let reply = api.home.ask_binding(request, safe, RequestedCard { msisdn, bank, number }).await?;
     let Outcome::BindingRequest(id) = reply.outcome else { return Err(unexpected(&reply)) };
     let look = |state: &ProvinceState| {
         state.binding_request(id).map(|binding_request| initial_response(binding_request, reply.index))
     };
-    // It is asked: when this replica can not show it in time, the caller has to ask again.
+    // The request is recorded. If this replica cannot read it in time, the caller must retry.
     let found = api.context.replica.read_at(reply.index, look).await;
     let body = found.map_err(|_| Problem::edge(EdgeCode::OutcomeUnknown))?.ok_or_else(|| unexpected(&reply))?;
     Ok(response::accepted(&body, &reply, &format!("/v1/bindings/{id}")))
@@ -126,11 +126,11 @@ pub(crate) struct RefuseAsk<'a> {
     reason: Str<'a>,
 }
 
-/// A wish that was refused.
+/// A binding request that the bank has refused.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = BindingRefused)]
 pub(crate) struct BindingRequestRefusedBody {
-    /// Its id.
+    /// The binding request's id.
     #[schema(value_type = String, example = "Q20260101120000000-44-00001")]
     wish_id: Shown<BindingRequestId>,
     /// The reason.
@@ -142,7 +142,7 @@ pub(crate) struct BindingRequestRefusedBody {
 
 /// Refuse a card-binding request.
 ///
-/// The subscriber is told. Called by the bank.
+/// The subscriber is notified. Called by the bank.
 #[utoipa::path(
     post, path = "/v1/bank/wishes/{id}/refusal", tag = "bank", operation_id = "refuse_binding_wish",
     params(

@@ -1,4 +1,4 @@
-//! Card replacement (银行资料变更): the bank puts another card in the place of a bound one (product §2, §5).
+//! Card replacement (银行资料变更): the bank replaces the card of a binding (product §2, §5).
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -20,7 +20,7 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(change, Credential::Bank).forward_by_id::<BindingId>()]
 }
 
-/// The card from now on.
+/// The new card.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = ChangeCard)]
@@ -29,11 +29,11 @@ pub(crate) struct ChangeAsk<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, example = "01020000")]
     bank: Str<'a>,
-    /// What stands for the card between the bank and us, never the card's own number: 13 to 19 digits.
+    /// The token that the bank issued for the card, never the card number: 13 to 19 digits.
     #[serde(borrow)]
     #[schema(value_type = String, example = "6200000000000000002")]
     card_token: Str<'a>,
-    /// The card's last four digits, as the subscriber may be shown them.
+    /// The last four digits of the card, for display to the subscriber.
     #[serde(borrow)]
     #[schema(value_type = String, example = "5678")]
     card_last_four: Str<'a>,
@@ -45,8 +45,7 @@ pub(crate) struct ChangeAsk<'a> {
 
 /// Replace the card of a binding (银行资料变更).
 ///
-/// Another card, or another debit mode. Transactions that have begun end on the card they began with. Called by the
-/// bank.
+/// Changes the card or the debit mode. Transactions in flight complete on the old card. Called by the bank.
 #[utoipa::path(
     put, path = "/v1/bank/bindings/{id}/card", tag = "bank", operation_id = "change_card",
     params(

@@ -1,15 +1,14 @@
-//! Queries for UPP orders whose payer's home province has changed. An order that is known by a number of the UPP alone
-//! is with the home that its payer had when it came. When the number plan has moved the payer since, the homes of
-//! before are asked first, as the request came:
+//! Routing of UPP requests whose payer has moved to another home province. A UPP order stays in the province that was
+//! the payer's home when it arrived, so the request is forwarded to the former homes first:
 //!
 //! ```text
-//!  home of now ─▶ has it itself ─▶ answers
-//!       └─▶ home of before ─▶ has it, or believes to be home still ─▶ its answer is the answer
-//!                  └─▶ has nothing, and by its plan can never have ─▶ home of now answers
+//!  current home ─▶ has the order ─▶ responds
+//!       └─▶ former home ─▶ has the order, or still considers itself home ─▶ its response is returned
+//!                 └─▶ has no order, and by its plan never will ─▶ the current home responds
 //! ```
 //!
-//! Plans only go forward, so a province that says that it is not the home will never pay for that number. One that
-//! forbids what it never saw says so in vain: the home of now forbids it, too.
+//! Plan epochs only increase, so a province that denies being the home will never pay for that number. If a former home
+//! only records a reversal for an unseen order, that is ignored, and the current home records it too.
 
 use axum::http::HeaderName;
 use axum::response::Response;
@@ -23,23 +22,23 @@ use crate::api_request::ApiRequest;
 use crate::api_state::ApiParts;
 use crate::forward;
 
-/// Says that a request is for the home of before, which must not pass it on.
+/// Marks a request to a former home province, which must not forward it.
 pub(crate) static FORMER_HOME: HeaderName = HeaderName::from_static("mpss-former-home");
 
-/// Fields of an answer that are read here.
+/// The fields of a response that are read here.
 #[derive(Deserialize)]
 struct Said<'a> {
-    /// The name of a refusal.
+    /// The error code.
     #[serde(default)]
     code: Option<&'a str>,
-    /// There when money was ever asked for.
+    /// Present if a payment was ever requested.
     #[serde(default)]
     order_id: Option<&'a str>,
 }
 
-/// Has it what the request is about?
+/// Returns `true` if the responding province may have the order.
 fn has_it(reply: &PeerReply) -> bool {
-    // What is not understood is not nothing.
+    // An unparsable response does not prove that the order is absent.
     let Ok(said) = serde_json::from_slice::<Said<'_>>(&reply.body) else { return true };
     match reply.status {
         200..300 => said.order_id.is_some(),
@@ -51,10 +50,10 @@ fn has_it(reply: &PeerReply) -> bool {
 }
 
 impl ApiParts {
-    /// The answer to a request of the UPP when another province is to give it.
+    /// Forwards a UPP request if another province must handle it. Returns `None` if this province does.
     ///
     /// # Errors
-    /// As of any request that is passed on.
+    /// The errors of [`ApiParts::forward`].
     pub(crate) async fn upp_elsewhere(
         &self,
         call: &ApiRequest,
@@ -64,7 +63,7 @@ impl ApiParts {
         if call.headers().contains_key(&FORMER_HOME) {
             return Ok(None);
         }
-        // A number that was ported to another operator stays at home, and with it what was paid before.
+        // A number ported to another operator keeps its home province, and so do its earlier payments.
         if let Some(elsewhere) = self.elsewhere(self.belonging(msisdn)?.map(|belonging| belonging.home)) {
             return self.forward(call, elsewhere).await.map(Some);
         }
@@ -91,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_who_has_it_answers_for_it() {
+    fn former_home_responds_only_if_it_may_have_the_order() {
         let says = |status, body: &str| {
             has_it(&PeerReply { status, headers: Vec::new(), body: body.as_bytes().to_vec().into() })
         };

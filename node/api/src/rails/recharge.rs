@@ -1,5 +1,5 @@
-//! Top-up by a recharge card (充值卡充值): taken here, checked and used at the recharge platform. The PIN stands in the
-//! clear in the request's body alone.
+//! Top-up by recharge card (充值卡充值). It is accepted here, then checked and redeemed at the recharge platform. The
+//! PIN is never stored in plaintext.
 
 use mpss_api_types::TopUpRequest;
 use mpss_domain::AccountId;
@@ -12,7 +12,7 @@ use crate::api_state::ApiState;
 
 const BY_RECHARGE_CARD: &str = "by recharge card";
 
-/// The card of a top-up request; fields of other methods are refused.
+/// Returns the card PIN of a top-up request, and rejects the fields of other methods.
 pub(crate) fn card_of(ask: &TopUpRequest<'_>) -> Result<CardPin, Problem> {
     only_fields(ask, &["card_pin"], BY_RECHARGE_CARD)?;
     let pin = needed("card_pin", ask.card_pin.as_ref(), BY_RECHARGE_CARD)?;
@@ -21,7 +21,7 @@ pub(crate) fn card_of(ask: &TopUpRequest<'_>) -> Result<CardPin, Problem> {
     CardPin::parse_recharge(pin.reveal()).ok_or_else(malformed)
 }
 
-/// Takes a top-up by card. What becomes of it is told by the subscriber's text, and to whoever asks.
+/// Accepts a top-up by recharge card. The result is sent by SMS and can be queried.
 pub(crate) async fn take(
     api: &ApiState,
     call: &ApiRequest,
@@ -34,7 +34,7 @@ pub(crate) async fn take(
         return Err(Problem::field(EdgeCode::TopUpMethodUnsupported, "method", what));
     }
     let safe = api.context.pins.as_ref().ok_or_else(|| Problem::edge(EdgeCode::VaultClosed))?;
-    // The keyed digest stands for the PIN, which is not written.
+    // The request id covers a keyed digest, because the PIN must not be stored in plaintext.
     let request = call.request(call.key()?, &(ask, safe.recharge_card(&pin)));
     let reply = api.home.top_up_by_card(request, safe, account, &pin).await;
     drop(pin);
@@ -42,7 +42,7 @@ pub(crate) async fn take(
     taken(api, &reply).await
 }
 
-/// The account is named by the path, the card by its PIN.
+/// Attributes an error to the card's PIN or to the account in the path.
 fn of_field(problem: Problem) -> Problem {
     let of_card = problem.code().starts_with("recharge_card");
     if of_card { problem.blaming("card_pin") } else { problem.of_path() }

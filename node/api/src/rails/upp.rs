@@ -1,14 +1,12 @@
-//! The door of the unified payment platform (统一支付平台, UPP; product §5, 6.3.4 and 6.5.4): the payer's home pays
-//! for its orders, reverses and refunds them, and hears that they were delivered. Every request is signed with
-//! the key agreed with it; whoever is asked passes it on to the home of the payer's number.
+//! Endpoints for the unified payment platform (统一支付平台, UPP; product §5, 6.3.4 and 6.5.4): pay, reverse, refund
+//! and confirm its orders. Each request is signed with the shared key and forwarded to the payer's home province.
 //!
 //! ```text
 //!  UPP ─signed─▶ any node ─by the number plan─▶ home: 201 paid, 202 pending, 422 refused
-//!  home ─▶ notice, once a pending payment has ended ─▶ UPP
+//!  home ─▶ webhook, when a pending payment becomes final ─▶ UPP
 //! ```
 //!
-//! An order is known by the UPP's own number, and each of its reversals and refunds by theirs. Amounts are
-//! integer fen, as the UPP counts.
+//! Orders, reversals and refunds are identified by the UPP's own numbers. Amounts are integer fen.
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -43,7 +41,7 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 impl ApiParts {
-    /// Has an order changed at its payer's home, and shows what that came to.
+    /// Proposes a change to a UPP order in the payer's home province, and returns the order.
     async fn change_upp(
         &self,
         call: &ApiRequest,
@@ -60,7 +58,7 @@ impl ApiParts {
     }
 }
 
-/// A number of the UPP. It stands in paths, so it is made of what needs no escaping there.
+/// Parses a UPP number. It appears in paths, so only characters that need no escaping are allowed.
 fn number(name: &'static str, text: &str) -> Result<UppNumber, Problem> {
     let plain = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.'));
     let number = text.parse().ok().filter(|_| plain);
@@ -76,7 +74,7 @@ fn fen(name: &'static str, amount: i64) -> Result<Money, Problem> {
 #[serde(deny_unknown_fields)]
 #[schema(as = PayUppOrder)]
 pub(crate) struct PayAsk<'a> {
-    /// The UPP's number of the order: the same however often it is asked for.
+    /// The UPP's order number, identical in every retry.
     #[serde(borrow)]
     #[schema(value_type = String, pattern = "^[A-Za-z0-9._-]{1,32}$", example = "UPP202601010000001")]
     order_number: Str<'a>,
@@ -91,7 +89,7 @@ pub(crate) struct PayAsk<'a> {
     /// Amount in fen.
     #[schema(minimum = 1, maximum = 1_000_000_000, example = 2000)]
     amount_fen: i64,
-    /// Title of the purchase, for the subscriber's text.
+    /// Title of the purchase, for the SMS to the subscriber.
     #[serde(borrow)]
     #[schema(value_type = String, example = "机票")]
     title: Str<'a>,
@@ -105,21 +103,21 @@ pub(crate) struct PayAsk<'a> {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = UppOrder)]
 pub(crate) struct UppOrderBody {
-    /// The UPP's number of it.
+    /// The UPP's order number.
     #[schema(value_type = String, example = "UPP202601010000001")]
     order_number: Shown<UppNumber>,
-    /// Its payment; what the UPP is told later is known by it.
+    /// The payment's id, which later webhooks to the UPP refer to.
     #[schema(value_type = String, example = "P20260101120000000-44-00001")]
     payment_id: Shown<PaymentId>,
-    /// `pending`, `reserved` or `captured` (paid, both), `declined`, `reversing`, `reversed` or `released` (the
-    /// money is back, or on its way), `partly_refunded`, `refunded`.
+    /// `pending`, `reserved` or `captured` (both mean paid), `declined`, `reversing`, `reversed` or `released` (the
+    /// money is being or has been returned), `partly_refunded` or `refunded`.
     #[schema(example = "captured")]
     status: &'static str,
-    /// Name of the refusal, when it was declined.
+    /// The error code, if the payment was declined.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "insufficient_funds")]
     declined_because: Option<&'static str>,
-    /// The order as the subscriber was told of it; not when a reversal came first.
+    /// The order id shown to the subscriber. Absent if a reversal arrived first.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "O20260101120000000-44-00001")]
     order_id: Option<Shown<OrderId>>,
@@ -132,7 +130,7 @@ pub(crate) struct UppOrderBody {
     /// Total refunded so far, in fen.
     #[schema(example = 0)]
     refunded_fen: i64,
-    /// The UPP's number of its reversal.
+    /// The UPP's number of the reversal.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "REV202601010000001")]
     reversal_number: Option<Shown<UppNumber>>,
@@ -140,7 +138,7 @@ pub(crate) struct UppOrderBody {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     confirmed_at: Option<Shown<LogTime>>,
-    /// Position in the home province's log that this shows.
+    /// The home province's log index at which this was read.
     log_index: u64,
 }
 
@@ -165,7 +163,7 @@ impl UppOrderBody {
     }
 }
 
-/// What a change came to: made of the reply alone, so that it is the same for ever.
+/// Returns the order from the reply alone, so that a replay is identical.
 fn view_of(reply: &Reply) -> Result<&UppView, Problem> {
     match &reply.outcome {
         Outcome::Upp(view) => Ok(view),
@@ -185,8 +183,8 @@ fn paid(reply: &Reply) -> Answer {
 
 /// Pay for an order of the UPP.
 ///
-/// 202 means that the system that holds the money has not answered yet: the UPP is notified of the result, or asks.
-/// Called by the UPP.
+/// 202 means that the system that holds the funds has not responded yet. The UPP then receives a webhook with the
+/// result, or polls. Called by the UPP.
 #[utoipa::path(
     post, path = "/v1/upp/payments", tag = "upp", operation_id = "pay_upp_order",
     request_body = PayAsk<'_>,
@@ -204,7 +202,7 @@ pub(crate) async fn pay(State(api): State<ApiState>, call: ApiRequest) -> Answer
         kind: field::account_kind("account_kind", ask.account_kind.as_str())?,
         amount: fen("amount_fen", ask.amount_fen)?,
         title: text::text("title", ask.title.as_str(), text::TITLE_CHARS_MAX)?,
-        // Reached at home, where the password is judged.
+        // A placeholder: the home province verifies the password.
         verdict: PasswordVerdict { verifier_version: 0, matches: false },
     };
     let password = field::password("payment_password", ask.payment_password.reveal())?;
@@ -246,11 +244,11 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
 #[serde(deny_unknown_fields)]
 #[schema(as = ReverseUppOrder)]
 pub(crate) struct ReverseAsk<'a> {
-    /// The payer's number; the home province is found by it.
+    /// The payer's phone number, which determines the home province.
     #[serde(borrow)]
     #[schema(value_type = String, example = "18912345678")]
     msisdn: Str<'a>,
-    /// The UPP's number of the reversal: the same however often it is asked for.
+    /// The UPP's number of the reversal, identical in every retry.
     #[serde(borrow)]
     #[schema(value_type = String, pattern = "^[A-Za-z0-9._-]{1,32}$", example = "REV202601010000001")]
     reversal_number: Str<'a>,
@@ -262,7 +260,7 @@ pub(crate) struct ReverseAsk<'a> {
 
 /// Reverse an order of the UPP (冲正).
 ///
-/// Even one that has not come yet: it can then never be paid. Called by the UPP.
+/// An order that has not arrived yet can be reversed too, and can then never be paid. Called by the UPP.
 #[utoipa::path(
     post, path = "/v1/upp/payments/{id}/reversal", tag = "upp", operation_id = "reverse_upp_order",
     params(
@@ -290,11 +288,11 @@ pub(crate) async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> An
 #[serde(deny_unknown_fields)]
 #[schema(as = RefundUppOrder)]
 pub(crate) struct RefundAsk<'a> {
-    /// The payer's number; the home province is found by it.
+    /// The payer's phone number, which determines the home province.
     #[serde(borrow)]
     #[schema(value_type = String, example = "18912345678")]
     msisdn: Str<'a>,
-    /// The UPP's number of the refund: the same however often it is asked for.
+    /// The UPP's number of the refund, identical in every retry.
     #[serde(borrow)]
     #[schema(value_type = String, pattern = "^[A-Za-z0-9._-]{1,32}$", example = "REF202601010000001")]
     refund_number: Str<'a>,
@@ -333,7 +331,7 @@ pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> Ans
 #[serde(deny_unknown_fields)]
 #[schema(as = ConfirmUppOrder)]
 pub(crate) struct ConfirmAsk<'a> {
-    /// The payer's number; the home province is found by it.
+    /// The payer's phone number, which determines the home province.
     #[serde(borrow)]
     #[schema(value_type = String, example = "18912345678")]
     msisdn: Str<'a>,

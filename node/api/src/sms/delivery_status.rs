@@ -1,4 +1,4 @@
-//! Delivery status of SMS to subscribers, for whoever audits them (source §5.4: every account change is told).
+//! Delivery status of SMS to subscribers (source §5.4: every account change is notified).
 
 use axum::extract::State;
 use mpss_api_types::{SmsDelivery, SmsListResponse, SmsPart, SmsTotals};
@@ -16,7 +16,7 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(show, SubscriberLook)]
 }
 
-/// Texts shown when nothing is said, and at most: the newest.
+/// The default and maximum number of SMS in a response.
 const TEXTS_USUAL: usize = 100;
 const TEXTS_MAX: usize = 500;
 
@@ -60,7 +60,7 @@ fn waiting_delivery(state: &ProvinceState, id: EffectId, msisdn: Msisdn, at: Log
 
 /// Get the delivery status of SMS.
 ///
-/// Totals by status, and the newest texts to one number.
+/// Returns totals by status, and the newest SMS to one number.
 #[utoipa::path(
     get, path = "/v1/texts", tag = "operation", operation_id = "show_texts",
     params(
@@ -73,7 +73,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let query = call.query(&["msisdn", "limit"])?;
     let msisdn = query.get("msisdn").map(|text| field::msisdn("msisdn", text)).transpose()?;
     let limit = query.limit("limit", TEXTS_USUAL, TEXTS_MAX)?;
-    // Tables are copied by a pointer each, so a long walk stops nobody.
+    // Cloning the state is cheap, and the scan then blocks no other request.
     let state = api.context.replica.read_linearizable(ProvinceState::clone).await.map_err(RequestError::from)?;
     Ok(response::found(&texts(&state, msisdn, limit)))
 }

@@ -1,4 +1,4 @@
-//! Inbound SMS (上行短信) from an SMS centre that speaks JSON over HTTP. One that speaks SMPP uses a line of its own.
+//! Inbound SMS (上行短信) from an SMSC that sends JSON over HTTP. An SMPP SMSC uses its own connection.
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -19,7 +19,7 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(hear, Credential::SmsCentre)]
 }
 
-/// Letters of one message at most.
+/// The maximum length of a message, in characters.
 const WORDS_CHARS_MAX: usize = 500;
 
 /// An inbound SMS.
@@ -31,27 +31,27 @@ pub(crate) struct WordsAsk<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, example = "18912345678")]
     from: Str<'a>,
-    /// Text of the message, up to 500 characters; it may hold a payment password.
+    /// Text of the message, up to 500 characters. It may contain a payment password.
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, example = "YE")]
     text: Secret<'a>,
 }
 
-/// Words were heard.
+/// The acknowledgement of an inbound SMS.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = SmsWordsHeard)]
 pub(crate) struct HeardBody {
-    /// Always `heard`; what follows from them is told by text.
+    /// Always `heard`. The result of the command is sent to the subscriber by SMS.
     #[schema(example = "heard")]
     status: &'static str,
-    /// Position in the province's log that has them.
+    /// The log index of the message.
     log_index: u64,
 }
 
 /// Process an inbound SMS (上行短信).
 ///
-/// Called by the SMS centre, signed. The same text of the same number within two minutes is the same message, whatever
-/// key it comes under: it is executed and answered once.
+/// Called by the SMSC, signed. Identical messages from one number within two minutes are executed and replied to once,
+/// whatever their idempotency keys.
 #[utoipa::path(
     post, path = "/v1/sms/words", tag = "accounts", operation_id = "hear_sms_words",
     request_body = WordsAsk<'_>,
@@ -60,7 +60,7 @@ pub(crate) struct HeardBody {
 pub(crate) async fn hear(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.key()?;
     let ask: WordsAsk<'_> = call.json()?;
-    // As the network writes it.
+    // Networks format numbers in various ways.
     let from = ask.from.as_str();
     let from = Msisdn::as_written(from).map_or_else(|| field::msisdn("from", from), Ok)?;
     let text = ask.text.reveal();

@@ -1,4 +1,4 @@
-//! Awards that an SP enters for bets of its own.
+//! Awards that an SP enters for its own bets.
 
 use axum::extract::State;
 use mpss_domain::{AwardId, Outcome, Refusal, SpId, Verb, command};
@@ -21,16 +21,16 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(ask, Credential::Sp), route!(show, Credential::Sp)]
 }
 
-/// An award that an SP asks for; who gives it is who has signed.
+/// A request to award a prize. The signature identifies the SP.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = SpAskAward)]
 pub(crate) struct SpAwardAsk<'a> {
-    /// The SP's own number for it.
+    /// The SP's reference for the award.
     #[serde(borrow)]
     #[schema(value_type = String, max_length = 64, example = "26330-000017")]
     reference: Str<'a>,
-    /// The bet.
+    /// The order of the bet.
     #[serde(borrow)]
     #[schema(value_type = String, example = "O20260101120000000-44-00001")]
     order_id: Str<'a>,
@@ -79,7 +79,7 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
     let Outcome::Award(id) = reply.outcome else { return Err(unexpected(&reply)) };
     let look = |state: &mpss_domain::State| state.award(id).map(|award| AwardBody::as_of(award, reply.index));
     let body = api.context.replica.read_at(reply.index, look).await;
-    // The award is taken: what can not be shown in time has to be asked for again.
+    // The award is accepted. If this replica cannot read it in time, the caller must retry.
     let body = body.map_err(|_| Problem::edge(EdgeCode::OutcomeUnknown))?.ok_or_else(|| unexpected(&reply))?;
     Ok(response::created(&body, &reply, &format!("/v1/sp/awards/{id}")))
 }

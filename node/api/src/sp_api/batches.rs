@@ -1,4 +1,4 @@
-//! Charges and awards by the thousand.
+//! Batches of charges and awards.
 
 use axum::extract::State;
 use mpss_core::caller::CallerRequest;
@@ -23,10 +23,10 @@ pub(crate) fn routes() -> Vec<Route> {
 batch::described!(SpChargeBatch of SpChargeBatchRequest with ChargeAsk);
 batch::described!(SpAwardBatch of SpAwardBatchRequest with SpAwardAsk);
 
-/// Ask up to 1 000 subscribers to pay.
+/// Request payments from up to 1 000 subscribers.
 ///
-/// Each is what `POST /v1/sp/charges` would be with its `request_id` as idempotency key, and counts as one request against
-/// the SP's rate. One that is refused holds up no other. Signed.
+/// Each entry is processed like `POST /v1/sp/charges` with its `request_id` as idempotency key, and counts as one
+/// request against the SP's rate limit. A refused entry does not affect the others. Signed.
 #[utoipa::path(
     post, path = "/v1/sp/charge-batches", tag = "sp", operation_id = "sp_ask_charges",
     request_body = SpChargeBatch<'_>,
@@ -38,8 +38,8 @@ async fn charge(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 
 /// Award up to 1 000 prizes.
 ///
-/// Each is what `POST /v1/sp/awards` would be with its `request_id` as idempotency key, and counts as one request against
-/// the SP's rate. One that is refused holds up no other. Signed.
+/// Each entry is processed like `POST /v1/sp/awards` with its `request_id` as idempotency key, and counts as one
+/// request against the SP's rate limit. A refused entry does not affect the others. Signed.
 #[utoipa::path(
     post, path = "/v1/sp/award-batches", tag = "sp", operation_id = "sp_ask_awards",
     request_body = SpAwardBatch<'_>,

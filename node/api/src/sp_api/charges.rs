@@ -1,5 +1,5 @@
-//! SP-initiated purchases (product §5, 6.3.2 with step 1 of 6.3.1): the subscriber is asked by text, and the result is
-//! read from the order's status or the event feed. Money may also be set aside first, and charged later.
+//! SP-initiated purchases (product §5, 6.3.2 with step 1 of 6.3.1). The subscriber confirms by SMS, and the SP reads
+//! the result from the order or the event feed. The amount can also be reserved first and captured later.
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -23,7 +23,7 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(ask, Credential::Sp), route!(charge, Credential::Sp)]
 }
 
-/// A purchase that an SP begins for a subscriber, of a product of its own.
+/// A purchase of the SP's own product that the SP initiates for a subscriber.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = SpAskCharge)]
@@ -43,11 +43,11 @@ pub(crate) struct ChargeAsk<'a> {
     #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "virtual")]
     account_kind: Option<Str<'a>>,
-    /// The province the subscriber is in now; the one that is asked when not given.
+    /// The subscriber's current province. Defaults to the province of the receiving node.
     #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "44")]
     location: Option<Str<'a>>,
-    /// The money is only set aside, until the SP charges what it has used of it.
+    /// If true, the amount is only reserved until the SP captures it.
     #[serde(default)]
     reserve: bool,
 }
@@ -73,10 +73,10 @@ impl ChargeAsk<'_> {
     }
 }
 
-/// Ask a subscriber to pay (二次确认).
+/// Request a payment from a subscriber (二次确认).
 ///
-/// The subscriber is asked by text to pay for a product of the SP's. The order is `awaiting_confirmation`; its result
-/// is seen with `Prefer: wait=N` at the order, or read from the event feed. Signed.
+/// The subscriber receives an SMS to confirm the purchase of one of the SP's products. The order starts as
+/// `awaiting_confirmation`. Get the result from the order with `Prefer: wait=N`, or from the event feed. Signed.
 #[utoipa::path(
     post, path = "/v1/sp/charges", tag = "sp", operation_id = "sp_ask_charge",
     request_body = ChargeAsk<'_>,
@@ -94,7 +94,7 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
     Ok(response::created(&found.as_asked(reply.index, ask.quantity), &reply, &format!("/v1/sp/orders/{id}")))
 }
 
-/// Captures a part of a held payment, or all of it.
+/// A request to capture all or part of a held payment.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = SpChargeReservation)]
@@ -106,7 +106,7 @@ pub(crate) struct ChargeReservationAsk {
 
 /// Capture a held payment.
 ///
-/// Charges what was set aside for an order of the SP's own, or a part of it. Signed.
+/// Charges all or part of the amount reserved for one of the SP's orders. Signed.
 #[utoipa::path(
     post, path = "/v1/sp/orders/{id}/charge", tag = "sp", operation_id = "sp_charge_reservation",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),

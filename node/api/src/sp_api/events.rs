@@ -1,10 +1,10 @@
-//! The event feed of an SP, read on from any number, from any node.
+//! An SP's event feed, readable from any event number at any node.
 //!
 //! ```text
-//!  GET ?after=N ─▶ anything behind N? ─no─▶ wait, as long as the SP would ─▶ none
+//!  GET ?after=N ─▶ events after N? ─no─▶ wait as long as `Prefer: wait` allows ─▶ none
 //!                       │yes
 //!                       ▼
-//!                   this node's history, which may be a moment behind: that moment is waited for
+//!                   this node's journal store, after waiting for it to catch up
 //! ```
 
 use std::time::Duration;
@@ -33,16 +33,16 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(list, Credential::Sp)]
 }
 
-/// Events in one answer at most.
+/// The maximum number of events in a response.
 const EVENTS_MAX: usize = 1_000;
-/// Events in one answer when nothing is said.
+/// The default number of events in a response.
 const EVENTS_USUAL: usize = 100;
 
 /// Events of an SP.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = SpEvents)]
 pub(crate) struct SpEventsBody {
-    /// Those behind `after`, in the order of their numbers, without a gap.
+    /// The events after `after`, in order and without gaps.
     events: Vec<SpEventBody>,
     /// The number of the SP's last event.
     #[schema(example = 4711)]
@@ -53,18 +53,20 @@ pub(crate) struct SpEventsBody {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = SpEvent)]
 pub(crate) struct SpEventBody {
-    /// One more than that of the event before.
+    /// The event's sequence number.
     #[schema(example = 4711)]
     number: u64,
     /// Time of the event.
     #[schema(value_type = String, format = DateTime)]
     at: Shown<LogTime>,
-    /// Of an order whose subscriber was asked `reserved`, `declined` or `expired`; of any `deliver`, `delivered`, `cancelled` (do not deliver, or take back), `reversed` (the money is back), `refunded`,
-    /// `refund_declined`, `cards_shown`, `ticket_checked`, `received`, `award_awaiting_approval`, `award_crediting`,
-    /// `award_accepted`, `award_rejected`, `award_returned`; `payout_returned` (the bank has returned a payout: have the account changed).
+    /// For an order that needs confirmation: `reserved`, `declined` or `expired`. For any order: `deliver`,
+    /// `delivered`, `cancelled` (do not deliver, or revoke the delivery), `reversed` (the money has been returned),
+    /// `refunded`, `refund_declined`, `cards_shown`, `ticket_checked` or `received`. For an award:
+    /// `award_awaiting_approval`, `award_crediting`, `award_accepted`, `award_rejected` or `award_returned`.
+    /// `payout_returned` means that the bank returned a payout and the account must be corrected.
     #[schema(example = "deliver")]
     kind: String,
-    /// The order, or the bet; with every kind but `payout_returned`.
+    /// The order or bet. Present in every kind except `payout_returned`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "O20260101120000000-44-00001")]
     order_id: Option<Shown<OrderId>>,
@@ -72,26 +74,26 @@ pub(crate) struct SpEventBody {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "N20260101120000000-44-00001")]
     settlement_id: Option<Shown<mpss_domain::SettlementId>>,
-    /// With `cancelled` and `declined`: why.
+    /// With `cancelled` and `declined`: the reason.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "delivery_timed_out")]
     reason: Option<&'static str>,
-    /// With `cancelled`: whether it had been delivered.
+    /// With `cancelled`: true if the order had been delivered.
     #[serde(skip_serializing_if = "Option::is_none")]
     was_delivered: Option<bool>,
-    /// With `refunded` and `refund_declined`: which.
+    /// With `refunded` and `refund_declined`: the refund.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "R20260101120000000-44-00001")]
     refund_id: Option<Shown<RefundId>>,
-    /// With `refunded` and `payout_returned`: how much, in yuan.
+    /// With `refunded` and `payout_returned`: the amount in yuan.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "2.00")]
     amount: Option<Yuan>,
-    /// With awards: which.
+    /// For award events, the award.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "W20260101120000000-44-00001")]
     award_id: Option<Shown<AwardId>>,
-    /// The entry of the province's log in which it happened.
+    /// The log index of the event.
     log_index: u64,
 }
 
@@ -151,8 +153,8 @@ impl SpEventBody {
 
 /// Read the SP's event feed.
 ///
-/// On from the last number it knows, from any node of its province. With `Prefer: wait=N` the answer waits up to N
-/// seconds for the next event. Signed.
+/// Returns the events after a given number, at any node of the SP's province. With `Prefer: wait=N` the request waits
+/// up to N seconds for the next event. Signed.
 #[utoipa::path(
     get, path = "/v1/sp/events", tag = "sp", operation_id = "sp_read_events",
     params(
@@ -182,8 +184,8 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answe
 }
 
 impl ApiParts {
-    /// The SP's last event now, or once there is one behind `after`, whichever comes first within `wait`. The state is
-    /// at least as new as the one in which the signature was checked.
+    /// Returns the number of the SP's last event, waiting up to `wait` for one after `after`. The state is at least as
+    /// new as the one used to check the signature.
     async fn last_event(&self, sp: SpId, after: u64, wait: Duration) -> u64 {
         let replica = &self.context.replica;
         let last = || replica.read(|state| state.last_sp_event(sp));
@@ -191,7 +193,7 @@ impl ApiParts {
         if now != after || wait.is_zero() {
             return now;
         }
-        // Without a place the question is answered at once: waiting is a wish, not a duty.
+        // `Prefer: wait` is optional, so respond immediately if too many requests are waiting.
         let Some(_place) = self.waits.enter() else { return now };
         let mut changes = replica.watch();
         let mut over = self.context.seams.clock.sleep(wait);

@@ -1,13 +1,11 @@
-//! The direct SP interface (product §6 "SP direct", 6.3.2): every request is signed, and the SP is identified by the
-//! key.
+//! The direct SP interface (product §6 "SP direct", 6.3.2). Every request is signed, and the key identifies the SP.
 //!
 //! ```text
-//!  SP ─signed─▶ any node of its province ─▶ who signed? ─▶ its own? ─▶ what the other doors do ─▶ answer
-//!     ◀─ events by number, from any node ─ history            else: as if it were not there
+//!  SP ─signed─▶ any node of its province ─▶ verify signature ─▶ own record? ─▶ shared operation ─▶ response
+//!     ◀─ event feed, from any node ─ journal store                  └─no─▶ 404
 //! ```
 //!
-//! An SP may touch its own orders and awards only; another's are not found. Its request ids are its own: those of two
-//! SPs, or of an SP and whoever else asks, never meet.
+//! An SP can access only its own orders and awards. Each SP has its own namespace of idempotency keys.
 
 use axum::http::header::HOST;
 use mpss_core::request_error::RequestError;
@@ -33,17 +31,17 @@ pub(super) mod orders;
 pub(crate) mod products;
 pub(super) mod requests;
 
-/// Longest target that is read as one that was signed, in bytes.
+/// The maximum length of a signed request target, in bytes.
 const TARGET_BYTES_MAX: usize = 4 << 10;
 
 impl ApiParts {
-    /// The SP whose key has signed this request.
+    /// Verifies the request's signature and returns the SP that signed it.
     ///
-    /// In the end the key is read from a state that holds everything acknowledged before, so that one that was ended opens
-    /// no door any more, whichever node is asked; what is read after this is at least as new.
+    /// The key is finally checked with a linearizable read, so that a revocation takes effect on all nodes at once.
+    /// Later reads are at least as new.
     ///
     /// # Errors
-    /// Every [`Fault`]; too many requests.
+    /// Any [`Fault`], or `too_many_requests`.
     pub(super) async fn signed_by(&self, call: &ApiRequest) -> Result<SpId, Problem> {
         let host = call.headers().get(HOST).and_then(|host| host.to_str().ok());
         let uri = &call.parts.uri;
@@ -71,7 +69,7 @@ impl ApiParts {
         let id = crate::sps::keys::key_id(id).map_err(|_| Fault::UnknownKey)?;
         let look = |state: &ProvinceState| state.sp_key(sp, id).map(|key| (key.clone(), state.now()));
         let replica = &self.context.replica;
-        // A key is never changed once it is set, so the row of this replica, however old, tells whose signature it is.
+        // Keys are immutable, so even a stale local row can verify the signature.
         let known = match replica.read(look) {
             Some(known) => known,
             None => replica.read_linearizable(look).await.map_err(RequestError::from)?.ok_or(Fault::UnknownKey)?,
@@ -82,7 +80,8 @@ impl ApiParts {
             return Err(Fault::AlgorithmMismatch.into());
         }
         presented.check(&self.check_key(sp, id, &row)?)?;
-        // Only who has the key gets here: nobody else can use up what the SP may ask, nor have others asked.
+        // Rate limit only after verification, so that a forger can neither exhaust the SP's limit nor cause Raft reads
+        // for a known key.
         self.sp_rates.admit(sp.bits(), self.context.seams.clock.monotonic())?;
         let newest = replica.read_linearizable(look).await.map_err(RequestError::from)?;
         self.is_good_now(&newest.ok_or(Fault::UnknownKey)?)?;
@@ -93,7 +92,7 @@ impl ApiParts {
         }
     }
 
-    /// May something be signed with this key, in log time or ours, whichever is later?
+    /// Checks that the key is valid at the later of log time and wall time.
     fn is_good_now(&self, (row, log_time): &(SpKey, LogTime)) -> Result<(), Fault> {
         if row.is_good_at(self.wall().max(*log_time)) { Ok(()) } else { Err(Fault::KeyNotGood) }
     }
@@ -116,20 +115,20 @@ impl ApiParts {
         })
     }
 
-    /// An order of the SP's own.
+    /// Returns the order id in the path, if the order belongs to `sp`.
     ///
     /// # Errors
-    /// [`Refusal::OrderNotFound`], also for an order of somebody else.
+    /// [`Refusal::OrderNotFound`], also for another SP's order.
     async fn own_order(&self, sp: SpId, call: &ApiRequest) -> Result<OrderId, Problem> {
         let id: OrderId = call.id()?;
         let look = |state: &ProvinceState| state.order(id).is_some_and(|order| order.sp == sp);
-        // The signature was checked against a state that holds everything acknowledged before.
+        // The signature check has already made a linearizable read.
         let is_own = self.context.replica.read_about(&[id.into()], look).await.map_err(RequestError::from)?;
         if is_own { Ok(id) } else { Err(Problem::refused(Refusal::OrderNotFound).of_path()) }
     }
 }
 
-/// The SP's request id, which is its own whatever others call their requests.
+/// Returns the idempotency key in the SP's own namespace.
 fn own_key(sp: SpId, call: &ApiRequest) -> Result<RequestKey, Problem> {
     Ok(call.key()?.of_sp(sp))
 }

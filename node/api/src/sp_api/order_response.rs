@@ -1,5 +1,4 @@
-//! An order as its SP sees it: what it has to deliver, its status, and no personal data of the buyer beyond what
-//! notices say.
+//! An order as its SP sees it. It contains no more of the buyer's personal data than the delivery webhook.
 
 use mpss_core::amount::Yuan;
 use mpss_domain::fulfilment::shipping::Recipient;
@@ -9,7 +8,7 @@ use mpss_http::validation::field::Shown;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-/// An order, taken out of the state to be shown to its SP.
+/// A snapshot of an order, for its SP.
 #[derive(Debug, Clone)]
 pub(crate) struct SpOrderFound {
     order: Order,
@@ -31,23 +30,24 @@ impl SpOrderFound {
         })
     }
 
-    /// True when nothing more happens by itself.
+    /// Returns `true` if the order's status is final.
     pub(super) fn is_final(&self) -> bool {
         self.order.status.is_final()
     }
 
-    /// The order as it was after log entry `index`; the same for ever after.
+    /// Returns the order as it was after log entry `index`. The result never changes.
     pub(super) fn as_of(&self, index: u64) -> SpOrderBody {
         self.body(index, index)
     }
 
-    /// The order as it was asked for at log entry `index`, so many pieces, whatever of them was charged since.
+    /// Returns the order as requested at log entry `index`, with the original `quantity` even if less was captured
+    /// later.
     pub(super) fn as_asked(&self, index: u64, quantity: u32) -> SpOrderBody {
         let asked = self.terms.as_ref().and_then(|terms| terms.price.checked_mul(quantity));
         SpOrderBody { quantity, amount: Yuan(asked.unwrap_or(self.order.amount)), ..self.as_of(index) }
     }
 
-    /// The order as it is now, seen at log entry `index`.
+    /// Returns the current order, read at log entry `index`.
     pub(super) fn now(&self, index: u64) -> SpOrderBody {
         SpOrderBody { recipient: self.recipient.as_ref().map(RecipientBody::of), ..self.body(u64::MAX, index) }
     }
@@ -77,7 +77,7 @@ impl SpOrderFound {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = SpOrder)]
 pub(crate) struct SpOrderBody {
-    /// Its id.
+    /// The order's id.
     #[schema(value_type = String, example = "O20260101120000000-44-00001")]
     order_id: Shown<OrderId>,
     /// `created`, `awaiting_confirmation`, `paying`, `reserved`, `paid`, `delivering`, `delivered`, `declined`, `expired`,
@@ -87,7 +87,7 @@ pub(crate) struct SpOrderBody {
     /// The product bought.
     #[schema(value_type = String, example = "G20260101120000000-44-00001")]
     product_id: Shown<ProductId>,
-    /// Its title, as it was bought.
+    /// The product's title at the time of purchase.
     title: String,
     /// Quantity.
     #[schema(example = 1)]
@@ -101,27 +101,27 @@ pub(crate) struct SpOrderBody {
     /// Total of refunds still pending, in yuan.
     #[schema(value_type = String, example = "0.00")]
     refund_pending: Yuan,
-    /// The bill it pays.
+    /// The bill that the order pays.
     #[serde(skip_serializing_if = "Option::is_none")]
     bill_number: Option<String>,
     /// The draw that the bet is for.
     #[serde(skip_serializing_if = "Option::is_none")]
     draw_id: Option<String>,
-    /// Recipient of the goods; when the order alone is queried.
+    /// The recipient of the shipment. Present only when a single order is queried.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = RecipientBody, required = false)]
     recipient: Option<RecipientBody>,
-    /// The buyer's number with its middle hidden.
+    /// The buyer's masked phone number.
     #[schema(example = "189****5678")]
     msisdn_masked: String,
     /// When the order was placed.
     #[schema(value_type = String, format = DateTime)]
     taken_at: Shown<LogTime>,
-    /// Position in the province's log that this shows.
+    /// The log index at which this was read.
     log_index: u64,
 }
 
-/// Recipient of the goods.
+/// The recipient of a shipment.
 #[derive(Serialize, ToSchema)]
 #[schema(as = SpOrderRecipient)]
 pub(crate) struct RecipientBody {
@@ -140,7 +140,7 @@ impl RecipientBody {
 }
 
 impl std::fmt::Debug for RecipientBody {
-    /// Without a word of it: debug output ends in logs.
+    /// Omits all fields, because debug output is written to logs.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("RecipientBody(******)")
     }

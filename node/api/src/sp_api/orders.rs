@@ -34,7 +34,7 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 impl ApiParts {
-    /// The order that a reply is about, as its SP sees it.
+    /// Returns the order that `reply` changed, as its SP sees it.
     pub(super) async fn sp_order_of(&self, reply: &Reply, id: OrderId) -> Result<SpOrderFound, Problem> {
         self.after_reply(reply, id, |state| SpOrderFound::find(state, id)).await
     }
@@ -47,7 +47,7 @@ impl ApiParts {
 
 /// Get an order of the SP.
 ///
-/// With `Prefer: wait=N` the answer waits up to N seconds for a final status. Signed.
+/// With `Prefer: wait=N` the request waits up to N seconds for a final status. Signed.
 #[utoipa::path(
     get, path = "/v1/sp/orders/{id}", tag = "sp", operation_id = "sp_show_order",
     params(
@@ -76,7 +76,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
 #[serde(deny_unknown_fields)]
 #[schema(as = SpReverseOrder)]
 pub(crate) struct SpReversalAsk<'a> {
-    /// For the record.
+    /// The reason, for the record.
     #[serde(borrow)]
     #[schema(value_type = String, max_length = 200, example = "sold out")]
     reason: Str<'a>,
@@ -102,7 +102,7 @@ pub(crate) async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> An
     api.sp_order_changed(&reply, id).await
 }
 
-/// An order with the refund that its SP asked for.
+/// A refund and its order.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = SpRefund)]
 pub(crate) struct SpRefundBody {
@@ -117,7 +117,7 @@ pub(crate) struct SpRefundBody {
 
 /// Refund an order of the SP (退款).
 ///
-/// In whole or in part, the way it was paid. Signed.
+/// Refunds all or part of the amount to the account that paid. Signed.
 #[utoipa::path(
     post, path = "/v1/sp/orders/{id}/refunds", tag = "sp", operation_id = "sp_refund_order",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
@@ -140,7 +140,7 @@ pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> Ans
 
 /// Report the delivery result of an order.
 ///
-/// For a delivery that the SP was notified of, or has read of in the event feed. A late result changes nothing. Signed.
+/// For a delivery requested by webhook or in the event feed. A late result has no effect. Signed.
 #[utoipa::path(
     post, path = "/v1/sp/orders/{id}/delivery", tag = "sp", operation_id = "sp_record_delivery",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),

@@ -1,7 +1,6 @@
-//! Product upload by SPs (product §3, source §6.2: one or a CSV batch). They wait for the operators' review like any
-//! others.
+//! Product upload by SPs, singly or as CSV (product §3, source §6.2). The products need a review like any others.
 //!
-//! Whose goods they are is whose key has signed. An SP that names another one is told that it is not there.
+//! The signature identifies the owner. A line that names another SP is refused as if that SP did not exist.
 
 use axum::extract::State;
 use mpss_api_types::{ProductRequest, ProductResponse};
@@ -34,15 +33,15 @@ pub(crate) struct SpUploadAsk<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, example = "lottery")]
     application: Str<'a>,
-    /// Who may buy it: `local`, `roaming` or `national`.
+    /// The subscribers who may buy it: `local`, `roaming` or `national`.
     #[serde(borrow)]
     #[schema(value_type = String, example = "local")]
     scope: Str<'a>,
-    /// Price of one, in yuan.
+    /// The unit price, in yuan.
     #[serde(borrow)]
     #[schema(value_type = String, example = "12.30")]
     price: Str<'a>,
-    /// How long the SP may take to answer the delivery notice, in ms; the application's usual time when not given.
+    /// The time that the SP has to report the delivery result, in ms. The default depends on the application.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 1, maximum = 86_400_000, example = 60_000)]
     delivery_deadline_ms: Option<u32>,
@@ -73,7 +72,7 @@ pub(crate) async fn upload(State(api): State<ApiState>, call: ApiRequest) -> Ans
 
 /// Upload a batch file of the SP's products.
 ///
-/// As `POST /v1/product-files` does; a column `sp_id` is not needed. Signed.
+/// Like `POST /v1/product-files`, but the `sp_id` column is optional. Signed.
 #[utoipa::path(
     post, path = "/v1/sp/product-files", tag = "sp", operation_id = "sp_send_product_file",
     request_body(content = String, content_type = "text/csv"),

@@ -1,5 +1,4 @@
-//! Result of an SP's earlier request, by its request id: for an SP that timed out and does not know whether it was
-//! heard.
+//! Lookup of an SP's earlier request by its idempotency key, for an SP that timed out and does not know the outcome.
 
 use axum::extract::State;
 use mpss_core::request_error::RequestError;
@@ -27,22 +26,22 @@ pub(crate) struct SpRequestBody {
     /// The SP's request id.
     #[schema(example = "c2b7-0017")]
     request_id: String,
-    /// `done` or `refused`; nothing is known of one that was not heard (404).
+    /// `done` or `refused`. A request that was never received returns 404.
     #[schema(example = "done")]
     status: &'static str,
-    /// Name of the refusal, when it was refused.
+    /// The error code, if the request was refused.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "refund_exceeds_paid")]
     refused_because: Option<&'static str>,
-    /// The order that it made or changed.
+    /// The order that the request created or changed.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "O20260101120000000-44-00001")]
     order_id: Option<Shown<OrderId>>,
-    /// The refund that it made.
+    /// The refund that the request created.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "R20260101120000000-44-00001")]
     refund_id: Option<Shown<RefundId>>,
-    /// The award that it made.
+    /// The award that the request created.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "W20260101120000000-44-00001")]
     award_id: Option<Shown<AwardId>>,
@@ -52,7 +51,7 @@ pub(crate) struct SpRequestBody {
 
 /// Get the result of an earlier request.
 ///
-/// By the SP's own request id, for as long as requests are remembered. Signed.
+/// Looks up the SP's idempotency key, within the duplicate detection window. Signed.
 #[utoipa::path(
     get, path = "/v1/sp/requests/{id}", tag = "sp", operation_id = "sp_show_request",
     params(("id" = String, Path, pattern = "^[!-~]{1,64}$", description = "The SP's request id, percent-encoded", example = "c2b7-0017")),

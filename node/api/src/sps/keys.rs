@@ -1,6 +1,6 @@
 //! Management of SPs' signing keys by operators: set, list, revoke.
 //!
-//! A secret comes in here, is sealed at once with the key of the vault and never shown again, not even to who set it.
+//! A secret is encrypted with the vault key on arrival and is never returned.
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -30,7 +30,7 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-/// Characters of the secret of the ISAG's header, at least and at most.
+/// The permitted length of the secret for the ISAG header.
 const ISAG_SECRET_CHARS: std::ops::RangeInclusive<usize> = 8..=64;
 
 const ALGORITHMS: [(&str, SpKeyAlgorithm); 4] = [
@@ -48,7 +48,7 @@ const ALGORITHMS: [(&str, SpKeyAlgorithm); 4] = [
     "public_key": "26b40b8f93fff3d897112f7ebc582b232dbd72517d082fe83cfb30ddce43d1bb"
 }))]
 pub(crate) struct SetKeyAsk<'a> {
-    /// What it is called: 1 to 32 letters, digits, `.`, `-` or `_`, never used before by this SP.
+    /// The key's id: 1 to 32 letters, digits, `.`, `-` or `_`. An SP cannot reuse an id.
     #[serde(borrow)]
     #[schema(value_type = String, max_length = 32, pattern = "^[A-Za-z0-9._-]{1,32}$", example = "2026-a")]
     key_id: Str<'a>,
@@ -56,19 +56,19 @@ pub(crate) struct SetKeyAsk<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, example = "ed25519")]
     algorithm: Str<'a>,
-    /// Of `ed25519` and `sm2-sm3`, in hex: 32 bytes, or a point of SM2, compressed or not.
+    /// For `ed25519` and `sm2-sm3`, the public key in hex: 32 bytes, or a compressed or uncompressed SM2 point.
     #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "26b40b8f93fff3d897112f7ebc582b232dbd72517d082fe83cfb30ddce43d1bb")]
     public_key: Option<Str<'a>>,
-    /// Of `hmac-sha256` 16 to 64 bytes in hex, of `isag-md5` a text of 8 to 64 characters. Never shown again.
+    /// For `hmac-sha256`, 16 to 64 bytes in hex. For `isag-md5`, 8 to 64 characters. Never returned.
     #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = Password)]
     secret: Option<Secret<'a>>,
-    /// Good from then on (RFC 3339); from now on when not given.
+    /// The start of validity (RFC 3339). Defaults to now.
     #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     good_from: Option<Str<'a>>,
-    /// Good before then (RFC 3339); until it is ended when not given.
+    /// The end of validity (RFC 3339), exclusive. If absent, the key is valid until revoked.
     #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     good_until: Option<Str<'a>>,
@@ -97,7 +97,7 @@ fn key_info(sp: SpId, id: SpKeyId, key: &SpKey, now: LogTime) -> SpKeyInfo {
     }
 }
 
-/// A key that was set or ended.
+/// A key that was added or revoked.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = SpKeyChanged)]
 pub(crate) struct SpKeyChanged {
@@ -120,7 +120,7 @@ impl SpKeyChanged {
     }
 }
 
-/// What a key is called: it stands in signatures, so it is made of what needs no escaping there.
+/// Parses a key id. It appears in signatures, so only characters that need no escaping are allowed.
 pub(crate) fn key_id(text: &str) -> Result<SpKeyId, Problem> {
     let plain = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'-' | b'_'));
     let id = text.parse().ok().filter(|_| plain);
@@ -128,7 +128,7 @@ pub(crate) fn key_id(text: &str) -> Result<SpKeyId, Problem> {
 }
 
 impl ApiParts {
-    /// Verification material of a key; a secret leaves here sealed.
+    /// Returns the verification material of a key. A secret is returned encrypted.
     fn material(
         &self,
         sp: SpId,
@@ -172,7 +172,7 @@ impl ApiParts {
 
 /// Add a signing key of an SP.
 ///
-/// Beside those it has. Called by the operator.
+/// The SP's existing keys remain valid. Called by the operator.
 #[utoipa::path(
     post, path = "/v1/sps/{id}/keys", tag = "catalogue", operation_id = "set_sp_key",
     params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
@@ -229,7 +229,7 @@ pub(crate) struct EndKeyAsk<'a> {
 
 /// Revoke a signing key of an SP.
 ///
-/// At once: nothing signed with it is accepted any more. Called by the operator.
+/// Signatures with the key are rejected immediately. Called by the operator.
 #[utoipa::path(
     post, path = "/v1/sps/{id}/keys/end", tag = "catalogue", operation_id = "end_sp_key",
     params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),

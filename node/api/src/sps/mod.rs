@@ -1,4 +1,4 @@
-//! SPs (service providers): admit, show, suspend, resume.
+//! Endpoints for SPs (service providers): admit, get, suspend and resume.
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -33,26 +33,26 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-/// SPs on one page at most.
+/// The maximum page size.
 const PAGE_MAX: usize = 500;
-/// SPs on one page when nothing is said.
+/// The default page size.
 const PAGE_USUAL: usize = 100;
 
 /// An SP.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Sp)]
 pub(crate) struct SpBody<'a> {
-    /// Its id; names the province that admitted it.
+    /// The SP's id, which names the province that admitted it.
     #[schema(value_type = String, example = "S20260101120000000-44-00001")]
     sp_id: Shown<SpId>,
-    /// Its name.
+    /// The SP's name.
     name: &'a str,
-    /// URL that delivery notices are posted to.
+    /// The URL that delivery webhooks are posted to.
     notice_url: &'a str,
     /// `active` or `suspended`.
     #[schema(example = "active")]
     status: &'static str,
-    /// Risk grade, when it came with documents: `a`, `b` or `c`.
+    /// The risk grade, if the SP was admitted by application: `a`, `b` or `c`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "b")]
     risk_grade: Option<&'static str>,
@@ -62,7 +62,7 @@ pub(crate) struct SpBody<'a> {
     /// When the SP was admitted.
     #[schema(value_type = String, format = DateTime)]
     admitted_at: Shown<LogTime>,
-    /// Position in the province's log that this shows.
+    /// The log index at which this was read.
     log_index: u64,
 }
 
@@ -87,7 +87,7 @@ const fn status(suspended: bool) -> &'static str {
 
 /// Admit an SP.
 ///
-/// At the province whose node is asked.
+/// Applies to this province.
 #[utoipa::path(
     post, path = "/v1/sps", tag = "catalogue", operation_id = "admit_sp",
     request_body = AdmitSpRequest<'_>,
@@ -100,7 +100,7 @@ pub(crate) async fn admit(State(api): State<ApiState>, call: ApiRequest) -> Answ
     let notice_url = text::url("notice_url", ask.notice_url.as_str())?;
     let reply = api.propose(call.request(key, &ask), Verb::AdmitSp(command::AdmitSp { name, notice_url })).await?;
     let Outcome::Sp(id) = reply.outcome else { return Err(unexpected(&reply)) };
-    // Everything is in the request and the id, so the first answer can be given again at any time.
+    // The response depends only on the request and the id, so a replay is identical.
     let body = SpBody {
         sp_id: Shown(id),
         name: ask.name.as_str(),
@@ -118,19 +118,19 @@ pub(crate) async fn admit(State(api): State<ApiState>, call: ApiRequest) -> Answ
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = SpPage)]
 pub(crate) struct SpPage<'a> {
-    /// By id.
+    /// The SPs, ordered by id.
     sps: Vec<SpBody<'a>>,
     /// Cursor of the next page; absent on the last one.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     next_cursor: Option<Shown<SpId>>,
-    /// Position in the province's log that this shows.
+    /// The log index at which this was read.
     log_index: u64,
 }
 
 /// List SPs.
 ///
-/// Those of the province whose node is asked.
+/// Returns the SPs of this province.
 #[utoipa::path(
     get, path = "/v1/sps", tag = "catalogue", operation_id = "list_sps",
     params(
@@ -170,7 +170,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     Ok(response::found(&SpBody::new(&sp, grade, index)))
 }
 
-/// An SP that was suspended or let sell again.
+/// The result of suspending or resuming an SP.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = SpMoved)]
 pub(crate) struct SpMoved {
@@ -186,7 +186,7 @@ pub(crate) struct SpMoved {
 
 /// Suspend an SP.
 ///
-/// At once: none of its products is sold.
+/// Sales of all its products stop immediately.
 #[utoipa::path(
     post, path = "/v1/sps/{id}/suspend", tag = "catalogue", operation_id = "suspend_sp",
     params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),

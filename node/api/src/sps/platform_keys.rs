@@ -1,4 +1,4 @@
-//! The platform's public keys, by which SPs know that a notice is from us, and auditors that a certificate is.
+//! The platform's public keys, with which SPs verify webhooks and auditors verify day-end certificates.
 
 use axum::extract::State;
 use mpss_http::{EdgeCode, Problem, response};
@@ -28,8 +28,8 @@ pub(crate) struct PlatformKeyBody {
     /// In hex: 32 bytes of Ed25519, or an uncompressed point of SM2 (65 bytes).
     #[schema(example = "26b40b8f93fff3d897112f7ebc582b232dbd72517d082fe83cfb30ddce43d1bb")]
     public_key: String,
-    /// `signs` now, or only `published`: the next key, or the last one. `certifies` is the accounting key, which signs
-    /// the certificates of days and no notice.
+    /// `signs`: the active webhook key. `published`: the next or previous one. `certifies`: the accounting key, which
+    /// signs only day-end certificates.
     #[schema(example = "signs")]
     status: &'static str,
     /// `OKP`; with `crv`, `x` and `kid` it makes the accounting key a JWK (RFC 8037).
@@ -78,13 +78,13 @@ impl PlatformKeyBody {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = PlatformKeys)]
 pub(crate) struct PlatformKeysBody {
-    /// The one that signs notices first, when they are signed; the accounting key last, when there is one.
+    /// The keys. The active webhook key, if any, is first; the accounting key, if any, is last.
     keys: Vec<PlatformKeyBody>,
 }
 
 /// List the platform's public keys.
 ///
-/// They verify the signatures of notices to SPs (RFC 9421), and of the certificates of days (RFC 7515).
+/// They verify the signatures of webhooks to SPs (RFC 9421) and of day-end certificates (RFC 7515).
 #[utoipa::path(
     get, path = "/v1/keys", tag = "sp", operation_id = "show_platform_keys",
     responses((status = 200, description = "The keys", body = PlatformKeysBody)),

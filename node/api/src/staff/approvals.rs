@@ -1,4 +1,4 @@
-//! Acts that need a second person: shown with their consequences, approved, rejected.
+//! Approval requests (maker-checker): list them, preview their effects, and approve or reject them.
 
 use std::collections::BTreeMap;
 
@@ -23,25 +23,25 @@ use crate::access::{Route, route};
 use crate::api_request::{Answer, ApiRequest};
 use crate::api_state::ApiState;
 
-/// Time in which an approved change of the group must be made, in ms.
+/// The time within which an approved change of the Raft group must be made, in ms.
 const PERMIT_MS: u64 = 3_600_000;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![route!(list, ActLook).unmasked(), route!(show, ActLook).unmasked(), route!(decide, ActDecide)]
 }
 
-/// An act that needs a second person.
+/// An operation that needs a second user's approval.
 #[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
 #[schema(as = Act)]
 pub struct ActBody {
-    /// Its id.
+    /// The id of the approval request.
     pub act_id: String,
-    /// Its name in the table of acts.
+    /// The name of the permission that the operation requires.
     pub act: String,
     /// `waiting`, `done`, `rejected` or `lapsed`.
     #[schema(example = "waiting")]
     pub status: String,
-    /// Rows that it concerns.
+    /// The ids of the records that the operation concerns.
     pub about: Vec<String>,
     /// The maker.
     pub who: String,
@@ -49,37 +49,39 @@ pub struct ActBody {
     pub reason: String,
     /// Roles that may approve it.
     pub approvers: Vec<String>,
-    /// The person who has decided.
+    /// The user who approved or rejected the request.
     pub second: Option<String>,
     /// The time at which the request expires undecided. Requests for awards, adjustments and settlements do not expire.
     pub lapses_at: Option<String>,
-    /// While it waits: the values that it would change.
+    /// While pending: the values that the operation would change.
     pub changes: Vec<ActChange>,
-    /// While it waits: its postings in this province. Those that follow another's answer are not among them.
+    /// While pending: the postings that it would make in this province, except those that depend on another system's
+    /// response.
     pub postings: Vec<ActPosting>,
-    /// While it waits: the texts that it would send.
+    /// While pending: the SMS that it would send.
     pub texts: Vec<String>,
-    /// The code with which the caller's approval would be refused now.
+    /// The error code with which an approval by the caller would be refused now.
     pub refusal: Option<String>,
-    /// To the approver of an invitation alone: the code that the invited person needs beside the maker's link.
+    /// Only for the checker of an invitation: the activation code that the invited user needs in addition to the
+    /// maker's link.
     pub approver_code: Option<String>,
 }
 
-/// One value that an act changes.
+/// One value that an operation changes.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct ActChange {
-    /// Its path, with dots. The amounts of a policy are in fen.
+    /// The dotted path of the value. Amounts in a policy are in fen.
     pub field: String,
-    /// The value now; may be empty.
+    /// The current value; may be empty.
     pub before: String,
-    /// The value afterwards; may be empty.
+    /// The new value; may be empty.
     pub after: String,
 }
 
-/// One posting of an act.
+/// One posting that an operation would make.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct ActPosting {
-    /// The account of the books.
+    /// The ledger account.
     pub account: String,
     /// In yuan: a debit is positive, a credit negative.
     pub amount: String,
@@ -95,7 +97,7 @@ pub(crate) fn order_approval((act, row): (ActId, Approval)) -> OrderApproval {
 }
 
 impl ActBody {
-    /// Acts on one page.
+    /// The page size of the list of approval requests.
     pub const PAGE: usize = 50;
 
     fn of(state: &ProvinceState, row: &AskedAct, caller: &Rights) -> Self {
@@ -144,7 +146,7 @@ impl ActBody {
 }
 
 impl ActChange {
-    /// The leaves in which two values differ.
+    /// Returns the leaves in which two JSON values differ.
     #[must_use]
     pub fn between(sides: [&Value; 2]) -> Vec<Self> {
         let mut leaves = BTreeMap::<String, [String; 2]>::new();
@@ -181,7 +183,7 @@ fn may_see(caller: &Rights, row: &AskedAct) -> bool {
     row.maker == caller.name || caller.has_any(&row.approvers) || caller.has_any(&[Role::Auditor])
 }
 
-/// List the waiting acts that the caller has asked for or may approve.
+/// List the pending approval requests that the caller made or may approve.
 #[utoipa::path(
     get, path = "/v1/acts", tag = "staff", operation_id = "list_acts",
     params(("after" = Option<String>, Query, description = "The last act of the page before", example = "M20260101120000000-44-00001")),
@@ -198,7 +200,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     Ok(response::found(&rows.take(ActBody::PAGE).map(|row| ActBody::of(&state, row, caller)).collect::<Vec<_>>()))
 }
 
-/// Get an act, with its consequences.
+/// Get an approval request with a preview of its effects.
 #[utoipa::path(
     get, path = "/v1/acts/{id}", tag = "staff", operation_id = "show_act",
     params(("id" = String, Path, description = "The act", example = "M20260101120000000-44-00001")),
@@ -219,18 +221,18 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     Ok(response::found(&body))
 }
 
-/// The second person's decision.
+/// The checker's decision.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct ActDecision {
-    /// True has the act done; false rejects it, or withdraws one's own.
+    /// True approves and executes the request. False rejects it, or withdraws the caller's own.
     approved: bool,
-    /// The reason of a rejection.
+    /// The reason for a rejection.
     #[schema(max_length = 200, example = "wrong order")]
     reason: Option<String>,
 }
 
-/// Approve or reject an act.
+/// Approve or reject an approval request.
 #[utoipa::path(
     post, path = "/v1/acts/{id}/decision", tag = "staff", operation_id = "decide_act", request_body = ActDecision,
     params(("id" = String, Path, description = "The act", example = "M20260101120000000-44-00001")),
@@ -243,8 +245,8 @@ async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     act(&api, call.request(key, &ask), Verb::DecideAct(Box::new(decision)), None).await
 }
 
-/// Passes when staff may make this change of the group now: a change of members after its approval, at the repetition of
-/// its request, and only until a later one is approved.
+/// Checks that staff may make this change of the Raft group now. A membership change is allowed when its request is
+/// repeated after approval, and only until a later change is approved.
 pub(crate) async fn permit_group_change(
     api: &ApiState,
     call: &ApiRequest,

@@ -1,4 +1,4 @@
-//! Batch files of awards: many awards of one SP, each with a result of its own.
+//! Award files: many awards of one SP, each with its own result.
 
 use std::time::Duration;
 
@@ -27,17 +27,17 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(send, AwardAsk).forward_by_id::<SpId>().unmasked()]
 }
 
-/// Lines of a file that are under way at once: they share log entries.
+/// The number of lines processed concurrently, so that they share log entries.
 const LINES_AT_ONCE: usize = 256;
-/// Lines of one file at most.
+/// The maximum number of lines in a file.
 const LINES_MAX: usize = 5_000;
-/// A line that can not be decided in this time is told to come again.
+/// The timeout for one line, after which it is reported as retryable.
 const LINE_PATIENCE: Duration = Duration::from_secs(5);
 
 /// Columns of the header line, in any order.
 const COLUMNS: [&str; 5] = ["reference", "order_id", "msisdn", "prize", "account_kind"];
 
-/// One line of an award file as it was sent: its fields in the order of [`COLUMNS`].
+/// The fields of one line, in the order of [`COLUMNS`].
 type FileLine = [String; COLUMNS.len()];
 
 /// Result of one line of an award file.
@@ -47,10 +47,10 @@ pub(crate) struct LineBody {
     /// The line in the file, counting from 1; the header is line 1.
     #[schema(example = 2)]
     line: u64,
-    /// The SP's own number, when the line could be read.
+    /// The SP's reference, if the line could be parsed.
     #[serde(skip_serializing_if = "Option::is_none")]
     reference: Option<String>,
-    /// The award, when it was taken now or before.
+    /// The award, if it was accepted now or earlier.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "W20260101120000000-44-00001")]
     award_id: Option<Shown<AwardId>>,
@@ -58,14 +58,14 @@ pub(crate) struct LineBody {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "accepted")]
     status: Option<&'static str>,
-    /// Why it was not taken: the stable name of a refusal, or of what is wrong with the line.
+    /// The error code, if the line was refused or invalid.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "already_awarded")]
     refused: Option<&'static str>,
-    /// More about that, for a reader.
+    /// A human-readable explanation of the error.
     #[serde(skip_serializing_if = "Option::is_none")]
     detail: Option<String>,
-    /// True when the same line may be taken later.
+    /// True if the same line may succeed when retried.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     come_again: bool,
 }
@@ -80,18 +80,18 @@ impl LineBody {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = AwardFileResult)]
 pub(crate) struct FileBody {
-    /// Lines whose awards stand.
+    /// Number of accepted lines.
     taken: usize,
-    /// Lines that were refused.
+    /// Number of refused lines.
     refused: usize,
-    /// Each line, in the order of the file.
+    /// One result per line, in file order.
     lines: Vec<LineBody>,
 }
 
 /// Upload a batch file of awards.
 ///
-/// CSV with the header `reference,order_id,msisdn,prize,account_kind`, for one SP. Each line has a result of its own;
-/// the same file may be sent again without harm.
+/// The file is CSV with the header `reference,order_id,msisdn,prize,account_kind`, for one SP. Each line has its own
+/// result. Uploading the same file again is safe.
 #[utoipa::path(
     post, path = "/v1/sps/{id}/award-files", tag = "awards", operation_id = "send_award_file",
     params(
@@ -101,7 +101,7 @@ pub(crate) struct FileBody {
     responses((status = 200, description = "A result for each line", body = FileBody)),
 )]
 pub(crate) async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answer {
-    // What is asked for twice is known by the lines themselves; the key is checked like any other.
+    // Lines are deduplicated individually, so the key is only validated.
     call.key()?;
     let sp: SpId = call.id()?;
     call.query(&[])?;
@@ -120,7 +120,7 @@ pub(crate) async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answe
         return Err(Problem::field(EdgeCode::InvalidText, "body", format!("at most {LINES_MAX} lines")));
     }
     let lines = rows.into_iter().map(|(at, row)| (at, row.map(|row| places.map(|place| row[place].to_owned()))));
-    // A line is known again by its reference.
+    // Each line is deduplicated by its reference.
     let request = CallerRequest::without_id(call.caller.clone());
     let done = futures::stream::iter(lines.into_iter().map(|(at, line)| api.take_line(request.clone(), sp, at, line)))
         .buffered(LINES_AT_ONCE)

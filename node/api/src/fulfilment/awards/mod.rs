@@ -1,9 +1,7 @@
-//! Awards (派奖): entered one by one and approved by a second person; prize pools, files, prizes that wait for a winner
-//! and the rules have files of their own.
+//! Lottery awards (派奖). Submodules handle prize pools, award files, unclaimed prizes and the policy.
 //!
-//! An award is known by the SP and the SP's own number for it: the same award, sent again alone or in a
-//! file, is the same award. A file is CSV and is not one change but many: each line comes to its own
-//! end, and a file that broke off is sent again whole.
+//! An award is identified by the SP and its reference, whether it is sent alone or in a file. A CSV file is not atomic:
+//! each line has its own result, and an interrupted upload is repeated in full.
 
 use axum::extract::State;
 use mpss_core::amount::Yuan;
@@ -34,7 +32,7 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(ask, AwardAsk).unmasked(), route!(show, AwardLook).forward_by_id::<AwardId>()]
 }
 
-/// An award that an SP asks for.
+/// A request to award a prize.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = AskAward)]
@@ -43,11 +41,11 @@ pub(crate) struct AwardAsk<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, example = "S20260101120000000-44-00001")]
     sp_id: Str<'a>,
-    /// The SP's own number for it.
+    /// The SP's reference for the award.
     #[serde(borrow)]
     #[schema(value_type = String, max_length = 64, example = "26330-000017")]
     reference: Str<'a>,
-    /// The bet.
+    /// The order of the bet.
     #[serde(borrow)]
     #[schema(value_type = String, example = "O20260101120000000-44-00001")]
     order_id: Str<'a>,
@@ -69,7 +67,7 @@ pub(crate) struct AwardAsk<'a> {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Award)]
 pub(crate) struct AwardBody {
-    /// Its id; names the province that serves the SP.
+    /// The award's id, which names the province that serves the SP.
     #[schema(value_type = String, example = "W20260101120000000-44-00001")]
     award_id: Shown<AwardId>,
     /// `awaiting_approval`, `crediting`, `accepted`, `rejected` or `returned`.
@@ -78,9 +76,9 @@ pub(crate) struct AwardBody {
     /// The SP that awards the prize.
     #[schema(value_type = String, example = "S20260101120000000-44-00001")]
     sp_id: Shown<SpId>,
-    /// The SP's own number for it.
+    /// The SP's reference for the award.
     reference: String,
-    /// The bet.
+    /// The order of the bet.
     #[schema(value_type = String, example = "O20260101120000000-44-00001")]
     order_id: Shown<OrderId>,
     /// The winner's number.
@@ -95,7 +93,7 @@ pub(crate) struct AwardBody {
     /// Tax withheld, in yuan.
     #[schema(value_type = String, example = "4000.00")]
     tax: Yuan,
-    /// The kind of account that was wanted.
+    /// The requested kind of account.
     #[schema(example = "virtual")]
     account_kind: &'static str,
     /// Reason for returning the money to the pool, when the home province refused it.
@@ -109,12 +107,12 @@ pub(crate) struct AwardBody {
     /// Time of the request.
     #[schema(value_type = String, format = DateTime)]
     at: Shown<LogTime>,
-    /// Position in the province's log that this shows.
+    /// The log index at which this was read.
     log_index: u64,
 }
 
 impl AwardBody {
-    /// `award` as it was after log entry `index`.
+    /// Returns `award` as it was after log entry `index`.
     pub(crate) fn as_of(award: &Award, index: u64) -> Self {
         let status = award.status_as_of(index);
         Self {
@@ -139,14 +137,14 @@ impl AwardBody {
     }
 }
 
-/// Idempotency key of an award: the SP and its own number for it.
+/// Returns the idempotency key of an award, derived from the SP and its reference.
 pub(crate) fn key_of(sp: SpId, reference: &str) -> u128 {
     sp_digest("mpss-award", sp, reference)
 }
 
 /// Award a prize for a bet (派奖).
 ///
-/// The prize pool is debited. Above an approval threshold a second person must approve.
+/// The prize pool is debited. An award at or above the policy's threshold needs a second user's approval.
 #[utoipa::path(
     post, path = "/v1/awards", tag = "awards", operation_id = "ask_award",
     request_body = AwardAsk<'_>,
@@ -171,7 +169,7 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
     let Outcome::Award(id) = reply.outcome else { return Err(unexpected(&reply)) };
     let look = |state: &mpss_domain::State| state.award(id).map(|award| AwardBody::as_of(award, reply.index));
     let body = api.context.replica.read_at(reply.index, look).await;
-    // The award is taken: what can not be shown in time has to be asked for again.
+    // The award is accepted. If this replica cannot read it in time, the caller must retry.
     let body = body.map_err(|_| Problem::edge(EdgeCode::OutcomeUnknown))?.ok_or_else(|| unexpected(&reply))?;
     Ok(response::created(&body, &reply, &format!("/v1/awards/{id}")))
 }

@@ -1,4 +1,4 @@
-//! The rules for awards.
+//! The award policy: tax, approval threshold and fallback accounts.
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -20,33 +20,33 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(show, BooksRead), route!(set, PolicySet)]
 }
 
-/// Rules for awards that are data.
+/// The award policy of a province.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = AwardPolicy)]
 pub(crate) struct AwardPolicyWire<'a> {
-    /// Rises with each change; 0 is what comes with the program.
+    /// The policy version. Must increase with each change; the built-in default is 0.
     version: u64,
-    /// A prize up to this is free of tax; of a larger one the whole is taxed. In yuan.
+    /// The largest tax-free prize, in yuan. A larger prize is taxed in full.
     #[serde(borrow)]
     #[schema(value_type = String, example = "10000.00")]
     tax_free_up_to: Str<'a>,
-    /// The tax in parts of a million, at most a half.
+    /// The tax rate in parts per million, at most 50 %.
     #[schema(maximum = 500_000, example = 200_000)]
     tax_ppm: u32,
-    /// From this amount on a second person approves. In yuan.
+    /// The smallest prize that needs a second user's approval, in yuan.
     #[serde(borrow)]
     #[schema(value_type = String, example = "10000.00")]
     approval_from: Str<'a>,
-    /// Kinds of account to try, in this order, when the wanted one does not exist.
+    /// The account kinds to try, in order, if the winner has no account of the requested kind.
     #[serde(borrow)]
     #[schema(value_type = Vec<String>, max_items = 3, example = json!(["virtual", "communication", "bank"]))]
     fallback: Vec<Str<'a>>,
 }
 
-/// Get the award rules.
+/// Get the award policy.
 ///
-/// Those in force at the province whose node is asked.
+/// Returns the active policy of this province.
 #[utoipa::path(
     get, path = "/v1/award-policy", tag = "awards", operation_id = "show_award_policy",
     responses((status = 200, description = "The rules", body = AwardPolicyWire<'_>)),
@@ -64,19 +64,19 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     }))
 }
 
-/// Rules for awards that are in force now.
+/// The result of replacing the award policy.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = AwardPolicySet)]
 pub(crate) struct AwardPolicySet {
-    /// Their version.
+    /// The active policy version.
     version: u64,
     /// Position in the province's log.
     log_index: u64,
 }
 
-/// Replace the award rules.
+/// Replace the award policy.
 ///
-/// At the province whose node is asked. They are given whole, and must be newer than those in force.
+/// Applies to this province. Send the complete policy, with a version higher than the active one.
 #[utoipa::path(
     put, path = "/v1/award-policy", tag = "awards", operation_id = "set_award_policy",
     request_body = AwardPolicyWire<'_>,

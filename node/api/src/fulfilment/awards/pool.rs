@@ -1,4 +1,4 @@
-//! Prize pools: what an SP's prizes are paid from.
+//! Prize pools, from which an SP's prizes are paid.
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -46,7 +46,7 @@ pub(crate) struct PoolBody {
     /// Balance of the prize pool, in yuan.
     #[schema(value_type = String, example = "50000.00")]
     balance: Yuan,
-    /// Position in the province's log that this shows.
+    /// The log index at which this was read.
     log_index: u64,
 }
 

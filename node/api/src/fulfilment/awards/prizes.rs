@@ -18,7 +18,7 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(waiting, SubscriberLook).forward_by_msisdn()]
 }
 
-/// Prizes that are shown at once.
+/// The maximum number of prizes in a response.
 const PRIZES_MAX: usize = 100;
 
 /// A prize in the winner's home province.
@@ -28,19 +28,20 @@ pub(crate) struct PrizeBody {
     /// The award.
     #[schema(value_type = String, example = "W20260101120000000-44-00001")]
     award_id: Shown<AwardId>,
-    /// The bet.
+    /// The order of the bet.
     #[schema(value_type = String, example = "O20260101120000000-44-00001")]
     order_id: Shown<OrderId>,
     /// Prize after tax, in yuan.
     #[schema(value_type = String, example = "20.00")]
     amount: Yuan,
-    /// The kind of account that was wanted.
+    /// The requested kind of account.
     #[schema(example = "virtual")]
     account_kind: &'static str,
     /// `waiting` or `paying`.
     #[schema(example = "waiting")]
     status: &'static str,
-    /// What it waits for: `account`, one that is opened or thawed, or `balance_ceiling`, room in the one there is.
+    /// The reason for waiting: `account` (one must be opened or unfrozen) or `balance_ceiling` (the balance limit would
+    /// be exceeded).
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "account")]
     waits_for: Option<&'static str>,
@@ -67,15 +68,15 @@ impl PrizeBody {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = PrizesWaiting)]
 pub(crate) struct WaitingBody {
-    /// Oldest first; a hundred at most.
+    /// At most 100 prizes, oldest first.
     prizes: Vec<PrizeBody>,
-    /// Position in the home province's log that this shows.
+    /// The home province's log index at which this was read.
     log_index: u64,
 }
 
 /// List a subscriber's unclaimed prizes.
 ///
-/// They wait because no account of the subscriber can take them: there is none, it is frozen, or its balance would exceed the ceiling.
+/// A prize waits if the subscriber has no account, the account is frozen, or its balance would exceed the limit.
 #[utoipa::path(
     get, path = "/v1/subscribers/{msisdn}/prizes", tag = "awards", operation_id = "show_prizes",
     params(("msisdn" = String, Path, description = "The subscriber", example = "18912345678")),

@@ -1,10 +1,10 @@
-//! The columns of a file of goods.
+//! The columns of a product file.
 
 use csv::StringRecord;
 use mpss_http::Problem;
 use mpss_http::validation::csv_file::places_of;
 
-/// Lines of one file at most, the header not counted.
+/// The maximum number of lines in a file, excluding the header.
 pub(super) const LINES_MAX: usize = 10_000;
 
 /// A column of a product file. A file has each at most once, in any order.
@@ -51,10 +51,10 @@ pub(super) struct Header {
 }
 
 impl Header {
-    /// Reads the header of a file. The SP's column may be missing when the SP is named beside the file.
+    /// Parses the header of a file. The `sp_id` column is optional if the request names the SP.
     ///
     /// # Errors
-    /// A problem of the whole file, which names the column.
+    /// Returns a problem that names the missing, duplicate or unknown column.
     pub(super) fn read(names: &StringRecord, sp_is_given: bool) -> Result<Self, Problem> {
         let is_required = |column: usize| match Column::ALL[column] {
             Column::DeliveryDeadlineMs => false,
@@ -65,7 +65,7 @@ impl Header {
         Ok(Self { places })
     }
 
-    /// A field of a line; nothing when it is empty, or the file has no such column.
+    /// Returns a field of a line, or `None` if it is empty or the column is absent.
     pub(super) fn field<'a>(&self, row: &'a StringRecord, column: Column) -> Option<&'a str> {
         self.places[column as usize].and_then(|place| row.get(place)).filter(|text| !text.is_empty())
     }
@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn columns_come_in_any_order_and_each_once() {
+    fn header_accepts_any_order_and_rejects_missing_or_duplicate_columns() {
         let known = header("price,title,reference,scope,application,sp_id", false).expect("a header");
         let row = StringRecord::from(vec!["1.00", "双色球", "r1", "local", "lottery", ""]);
         assert_eq!(known.field(&row, Column::Title), Some("双色球"));

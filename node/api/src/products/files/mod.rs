@@ -1,15 +1,15 @@
-//! Batch upload of products (product §3, source §6.2: one or a CSV batch): each line has a result of its own.
+//! Batch upload of products as CSV (product §3, source §6.2). Each line has its own result.
 //!
 //! ```text
-//!  file ─▶ text ─▶ header ─▶ lines ─┬─ wrong in itself ────────────────▶ refused, by line and field
-//!                                   ├─ known under its reference ──────▶ the product of then
-//!                                   └─ proposed, so many at once ──────▶ taken, or refused by a rule
+//!  file ─▶ decode ─▶ header ─▶ lines ─┬─ invalid ───────────────────▶ refused, with line and field
+//!                                     ├─ reference already known ───▶ the existing product
+//!                                     └─ proposed concurrently ─────▶ accepted, or refused by a rule
 //! ```
 //!
-//! A line has the SP's own number for the product, its `reference`, which an SP uses once. So the same file, sent again
-//! under any request id, makes nothing twice: one that broke off goes on, and one in which some lines were wrong is
-//! corrected and sent whole. Answers are told as they come, a line each, so that ten thousand of them wait for no
-//! deadline; the last one counts, and without it the file broke off.
+//! Each line has a `reference` that is unique for the SP, so uploading a file again under any idempotency key creates
+//! no duplicates. An interrupted or corrected file is uploaded again in full. Results are streamed, one per line, so
+//! that a large file does not hit the request timeout. The last line has the totals; if it is missing, the upload was
+//! interrupted.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -48,13 +48,13 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(send, ProductUpload).unmasked()]
 }
 
-/// The one resource that takes files of goods.
+/// The path that enters the request id of each line, whichever endpoint received the file.
 const PATH: &str = "/v1/product-files";
-/// Lines of a file that are under way at once: they share log entries.
+/// The number of lines processed concurrently, so that they share log entries.
 const LINES_AT_ONCE: usize = 256;
-/// A line that can not be decided in this time is told to come again.
+/// The timeout for one line, after which it is reported as retryable.
 const LINE_PATIENCE: Duration = Duration::from_secs(5);
-/// A text with one JSON object on each line.
+/// The media type of newline-delimited JSON.
 const JSON_LINES: HeaderValue = HeaderValue::from_static("application/x-ndjson");
 
 /// Result of one line of a product file.
@@ -64,53 +64,53 @@ pub(crate) struct LineBody {
     /// The line in the file, counting from 1; the header is line 1.
     #[schema(example = 2)]
     line: u64,
-    /// The SP's own number, when the line could be read.
+    /// The SP's reference, if the line could be parsed.
     #[serde(skip_serializing_if = "Option::is_none")]
     reference: Option<String>,
-    /// The product, when it was taken now or before; it waits for its review.
+    /// The product, if it was accepted now or earlier. It still needs a review.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "G20260101120000000-44-00001")]
     product_id: Option<Shown<ProductId>>,
-    /// Why it was not taken: the stable name that the upload of one product would be refused with.
+    /// The error code, if the line was refused. It is the same as for a single upload.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "invalid_amount")]
     refused: Option<&'static str>,
-    /// The column to blame; `line` for a line that has other fields than the header says.
+    /// The column that caused the error, or `line` if the number of fields differs from the header.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(example = "price")]
     field: Option<String>,
-    /// More about that, for a reader.
+    /// A human-readable explanation of the error.
     #[serde(skip_serializing_if = "Option::is_none")]
     detail: Option<String>,
-    /// True when the same line may be taken later.
+    /// True if the same line may succeed when retried.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     come_again: bool,
 }
 
-/// The last line of the answer.
+/// The totals, sent as the last line of the response.
 #[derive(Debug, Default, Clone, Copy, Serialize, ToSchema)]
 #[schema(as = ProductFileCounts)]
 pub(crate) struct CountsBody {
-    /// Lines whose products are there.
+    /// Number of accepted lines.
     taken: usize,
-    /// Lines that were refused.
+    /// Number of refused lines.
     refused: usize,
-    /// Of those, lines that may be taken when the file is sent again.
+    /// Number of refused lines that may succeed when the file is uploaded again.
     come_again: usize,
 }
 
-/// A line of the answer.
+/// One line of the response.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(untagged)]
 #[schema(as = ProductFileAnswer)]
 pub(crate) enum AnswerLine {
     /// Result of one line, in the order of the file.
     Line(LineBody),
-    /// The last one.
+    /// The totals.
     Counts(CountsBody),
 }
 
-/// A line that can be proposed, or why it can not.
+/// A parsed line: its command, or the validation error.
 struct Line {
     number: u64,
     reference: Option<String>,
@@ -119,9 +119,9 @@ struct Line {
 
 /// Upload a batch file of products.
 ///
-/// CSV whose first line names the columns `reference`, `sp_id`, `title`, `application`, `scope`, `price` and
-/// `delivery_deadline_ms` in any order. Each line has a result of its own; the same file may be sent again without
-/// harm. The answer is one JSON object a line, sent as they come; the last one has the totals.
+/// The file is CSV whose header names the columns `reference`, `sp_id`, `title`, `application`, `scope`, `price` and
+/// `delivery_deadline_ms` in any order. Each line has its own result. Uploading the same file again is safe. The
+/// response is streamed as one JSON object per line, and the last one has the totals.
 #[utoipa::path(
     post, path = "/v1/product-files", tag = "catalogue", operation_id = "send_product_file",
     params(
@@ -152,9 +152,9 @@ pub(crate) async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answe
 pub(crate) enum Whose {
     /// Each line names its SP.
     AsEachLineSays,
-    /// This SP's where a line names none.
+    /// The SP of lines that name none.
     Usually(SpId),
-    /// This SP's alone; a line that names another is refused as if that one were not there.
+    /// The only permitted SP. A line that names another is refused as if that SP did not exist.
     Only(SpId),
 }
 
@@ -167,7 +167,7 @@ impl Whose {
     }
 }
 
-/// Takes a file whose sender is known.
+/// Imports a file from an authenticated caller.
 pub(crate) async fn take(api: ApiState, call: &ApiRequest, key: RequestKey, whose: Whose) -> Answer {
     let content_type = call.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let mut lines = read(&csv_file::decode(content_type, &call.body)?, whose.beside())?;
@@ -178,7 +178,7 @@ pub(crate) async fn take(api: ApiState, call: &ApiRequest, key: RequestKey, whos
             }
         }
     }
-    // What is told while it is done is under way like any other request.
+    // The streaming response counts as a request in flight.
     let place = api.in_flight.enter().ok_or_else(|| Problem::edge(EdgeCode::Busy))?;
     let mut response = Response::new(told(api, place, call.caller.clone(), key, lines));
     *response.status_mut() = StatusCode::OK;
@@ -186,7 +186,7 @@ pub(crate) async fn take(api: ApiState, call: &ApiRequest, key: RequestKey, whos
     Ok(response)
 }
 
-/// All lines of a file, each understood or not.
+/// Parses all lines of a file.
 fn read(text: &str, sp: Option<SpId>) -> Result<Vec<Line>, Problem> {
     let nothing = || Problem::field(EdgeCode::InvalidText, "body", "the first line names the columns");
     let CsvFile { header, rows } = CsvFile::read(text, LINES_MAX).ok_or_else(nothing)?;
@@ -199,7 +199,7 @@ fn read(text: &str, sp: Option<SpId>) -> Result<Vec<Line>, Problem> {
         }
         let mut line = understood(number, &header, row, sp);
         if let Ok(UploadProduct { target: UploadTarget::Referenced(reference), terms, .. }) = &line.ask {
-            // Which of the two was meant, nobody can know; what comes first is taken.
+            // If a reference appears twice, the first line wins.
             let before = *first.entry((terms.sp, *reference)).or_insert(number);
             if before != number {
                 let problem = Problem::refused(Refusal::GoodsReferenceUsed).blaming("reference");
@@ -223,7 +223,7 @@ fn understood(number: u64, header: &Header, row: Result<StringRecord, Problem>, 
     };
     let ask = || {
         let reference = field::id("reference", required(Column::Reference)?)?;
-        // An SP in the file goes before the one beside it.
+        // The line's SP takes precedence over the request's.
         let beside = sp.map(|sp| sp.to_string());
         let sp = header.field(&row, Column::SpId).or(beside.as_deref());
         let deadline = header.field(&row, Column::DeliveryDeadlineMs).map(|ms| {
@@ -246,7 +246,7 @@ fn understood(number: u64, header: &Header, row: Result<StringRecord, Problem>, 
     Line { number, reference, ask }
 }
 
-/// The answer, told while the lines are done.
+/// Returns the response body, which imports the lines as it is streamed.
 fn told(api: ApiState, place: Place, caller: Caller, key: RequestKey, lines: Vec<Line>) -> Body {
     let done = futures::stream::iter(lines)
         .map(move |line| take_line(api.clone(), caller.clone(), key, line))
@@ -290,7 +290,7 @@ async fn take_line(api: ApiState, caller: Caller, key: RequestKey, line: Line) -
         Ok(ask) => ask,
         Err(problem) => return refuse(body, &problem),
     };
-    // What stands under a reference stays: what this replica knows of one needs no place in the log.
+    // A reference is immutable, so a line that this replica already knows needs no log entry.
     match api.context.replica.read(|state| state.uploaded_before(&ask)) {
         Ok(None) => {}
         Ok(Some(known)) => {
@@ -324,7 +324,7 @@ async fn take_line(api: ApiState, caller: Caller, key: RequestKey, line: Line) -
     }
 }
 
-/// A rule's refusal, with the column it is about.
+/// Converts a refusal to a problem that names the column.
 fn blamed(refusal: Refusal) -> Problem {
     let problem = Problem::refused(refusal);
     match refusal {

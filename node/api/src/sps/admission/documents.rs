@@ -1,4 +1,4 @@
-//! Documents of SPs: their format, renewal, and which expire soon.
+//! Documents of SPs: validation, renewal and upcoming expiry.
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -27,7 +27,7 @@ pub(crate) fn routes() -> Vec<Route> {
 const DAYS_USUAL: usize = 30;
 /// Largest look-ahead for documents that expire, in days.
 const DAYS_MAX: usize = 3_650;
-/// Documents in one answer at most.
+/// The maximum number of documents in a response.
 const LISTED_MAX: usize = 1_000;
 
 pub(super) fn sp_document(document: &Document) -> SpDocument {
@@ -67,7 +67,7 @@ pub(crate) struct RenewAsk {
     document: SpDocument,
 }
 
-/// An application with another document.
+/// The result of renewing a document.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = SpDocumentRenewed)]
 pub(crate) struct RenewedBody {
@@ -83,7 +83,7 @@ pub(crate) struct RenewedBody {
 
 /// Add or replace a document of an SP.
 ///
-/// A document takes the place of the one of its kind.
+/// The document replaces any existing one of the same kind.
 #[utoipa::path(
     post, path = "/v1/sp-applications/{id}/documents", tag = "catalogue", operation_id = "renew_sp_document",
     params(("id" = String, Path, description = "The application", example = "L20260101120000000-44-00001")),
@@ -101,7 +101,7 @@ pub(crate) async fn renew(State(api): State<ApiState>, call: ApiRequest) -> Answ
     Ok(response::changed(StatusCode::OK, &body, &reply))
 }
 
-/// A document that is over, or soon will be.
+/// A document that has expired or expires soon.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = DueSpDocument)]
 pub(crate) struct DueBody {
@@ -110,12 +110,12 @@ pub(crate) struct DueBody {
     sp_id: Shown<SpId>,
     /// The SP's name.
     name: String,
-    /// The application it came by.
+    /// The SP's application.
     #[schema(value_type = String, example = "L20260101120000000-44-00001")]
     application_id: Shown<SpApplicationId>,
     /// The document.
     document: SpDocument,
-    /// Its last day is over.
+    /// True if the document has expired.
     over: bool,
 }
 
@@ -123,15 +123,15 @@ pub(crate) struct DueBody {
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = DueSpDocuments)]
 pub(crate) struct DueList {
-    /// The document that is over first comes first; a thousand at most.
+    /// At most 1000 documents, earliest expiry first.
     documents: Vec<DueBody>,
-    /// Position in the province's log that this shows.
+    /// The log index at which this was read.
     log_index: u64,
 }
 
 /// List SP documents that expire soon.
 ///
-/// Or have expired, at the province whose node is asked.
+/// Covers this province, and includes documents that have already expired.
 #[utoipa::path(
     get, path = "/v1/sp-documents", tag = "catalogue", operation_id = "list_due_sp_documents",
     params(("due_within_days" = Option<u32>, Query, description = "Days ahead, 1 to 3650; 30 when not given")),

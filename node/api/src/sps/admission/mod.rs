@@ -1,6 +1,5 @@
-//! SP onboarding (product §3): an application with documents is entered by one person, approved by another, and
-//! admitted with a risk grade; documents and rules have files of their own. The settlement account's number stands in
-//! the clear in the request's body, and nowhere after it.
+//! SP onboarding (product §3). One user enters an application with documents, and another approves it with a risk
+//! grade. The settlement account number is plaintext only in the request.
 
 use axum::extract::State;
 use mpss_api_types::{ApplicationListResponse, ApplicationResponse, SpDocument};
@@ -35,9 +34,9 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-/// Applications on one page at most.
+/// The maximum page size.
 const PAGE_MAX: usize = 500;
-/// Applications on one page when nothing is said.
+/// The default page size.
 const PAGE_USUAL: usize = 100;
 
 /// An application to admit an SP.
@@ -49,7 +48,7 @@ pub(crate) struct AdmissionAsk<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, max_length = 64, example = "Pearl River Lottery")]
     name: Str<'a>,
-    /// URL that delivery notices are posted to.
+    /// The URL that delivery webhooks are posted to.
     #[serde(borrow)]
     #[schema(value_type = String, format = "uri", example = "http://sp.example/notices")]
     notice_url: Str<'a>,
@@ -57,18 +56,18 @@ pub(crate) struct AdmissionAsk<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, max_length = 64, example = "李雷")]
     contact_name: Str<'a>,
-    /// The telephone number of whom to speak to.
+    /// Phone number of the contact person.
     #[serde(borrow)]
     #[schema(value_type = String, max_length = 64, example = "020-87654321")]
     contact_phone: Str<'a>,
-    /// Its documents: one of a kind, a business licence among them.
+    /// The SP's documents, at most one of each kind. A business licence is required.
     #[schema(max_items = 20)]
     documents: Vec<SpDocument>,
-    /// The bank it is paid at.
+    /// The bank of the settlement account.
     #[serde(borrow)]
     #[schema(value_type = String, max_length = 64, example = "中国工商银行广州分行")]
     settlement_bank: Str<'a>,
-    /// The number of the account it is paid into: 8 to 32 digits. Only its last four are ever shown.
+    /// The settlement account number: 8 to 32 digits. Responses show only the last four.
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, pattern = "^[0-9]{8,32}$", example = "440100012345")]
     settlement_account: Secret<'a>,
@@ -103,14 +102,14 @@ fn application_response(row: &SpApplication, log_index: u64) -> ApplicationRespo
     }
 }
 
-/// An application that was entered.
+/// The result of submitting or reviewing an application.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = SpApplicationMoved)]
 pub(crate) struct ApplicationMoved {
     /// Id of the application.
     #[schema(value_type = String, example = "L20260101120000000-44-00001")]
     application_id: Shown<SpApplicationId>,
-    /// Its status after it.
+    /// The new status.
     #[schema(example = "admitted")]
     status: &'static str,
     /// The SP, when it is admitted.
@@ -123,7 +122,7 @@ pub(crate) struct ApplicationMoved {
 
 /// Submit an SP application.
 ///
-/// At the province whose node is asked. Somebody else has to approve it.
+/// Applies to this province. Another user must approve the application.
 #[utoipa::path(
     post, path = "/v1/sp-applications", tag = "catalogue", operation_id = "ask_sp_admission",
     request_body = AdmissionAsk<'_>,
@@ -143,7 +142,7 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
     let account = field::bank_account("settlement_account", ask.settlement_account.reveal())?;
     let safe = api.pin_safe()?;
     let number: SealedBankAccount = safe.seal_bank_account(&name, account, &*api.context.seams.random);
-    // It stands for the number, which is not written: the same request is known again.
+    // The request id covers a keyed digest, because the account number must not be stored in plaintext.
     let content = safe.digest([name.as_str(), account]);
     let last_four = account[account.len() - 4..].to_owned();
     let account = SettlementAccount { bank, last_four, number };
@@ -173,7 +172,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
 
 /// List SP applications.
 ///
-/// Those of the province whose node is asked.
+/// Returns the applications of this province.
 #[utoipa::path(
     get, path = "/v1/sp-applications", tag = "catalogue", operation_id = "list_sp_applications",
     params(

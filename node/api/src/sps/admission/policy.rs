@@ -20,22 +20,22 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(show, BooksRead), route!(set, PolicySet)]
 }
 
-/// Rules for SPs that are data.
+/// The SP admission policy of a province.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = SpAdmissionPolicy)]
 pub(crate) struct AdmissionPolicyWire<'a> {
-    /// Rises with each change; 0 is what comes with the program.
+    /// The policy version. Must increase with each change; the built-in default is 0.
     version: u64,
-    /// The highest price that SPs of grade `a` may ask, in yuan; no bound when not given.
+    /// The maximum price for SPs of grade `a`, in yuan. Unlimited if absent.
     #[serde(borrow, default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "5000.00")]
     price_max_a: Option<Str<'a>>,
-    /// The same for grade `b`; not above it.
+    /// The maximum price for grade `b`, in yuan. Must not exceed that of the better grade.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "1000.00")]
     price_max_b: Option<Str<'a>>,
-    /// The same for grade `c`; not above it.
+    /// The maximum price for grade `c`, in yuan. Must not exceed that of the better grades.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "100.00")]
     price_max_c: Option<Str<'a>>,
@@ -43,7 +43,7 @@ pub(crate) struct AdmissionPolicyWire<'a> {
 
 /// Get the price limits of SPs by risk grade.
 ///
-/// Those in force at the province whose node is asked.
+/// Returns the active policy of this province.
 #[utoipa::path(
     get, path = "/v1/sp-admission-policy", tag = "catalogue", operation_id = "show_sp_admission_policy",
     responses((status = 200, description = "The rules", body = AdmissionPolicyWire<'_>)),
@@ -57,11 +57,11 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     Ok(response::found(&AdmissionPolicyWire { version, price_max_a: a, price_max_b: b, price_max_c: c }))
 }
 
-/// Rules for SPs that are in force now.
+/// The result of replacing the SP admission policy.
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = SpAdmissionPolicySet)]
 pub(crate) struct AdmissionPolicySet {
-    /// Their version.
+    /// The active policy version.
     version: u64,
     /// Position in the province's log.
     log_index: u64,
@@ -69,7 +69,7 @@ pub(crate) struct AdmissionPolicySet {
 
 /// Replace the price limits of SPs by risk grade.
 ///
-/// At the province whose node is asked. They are given whole; what is on sale stays on sale.
+/// Applies to this province. Send the complete policy. Products that are on sale remain on sale.
 #[utoipa::path(
     put, path = "/v1/sp-admission-policy", tag = "catalogue", operation_id = "set_sp_admission_policy",
     request_body = AdmissionPolicyWire<'_>,

@@ -1,4 +1,4 @@
-//! Review of SP applications by a second person.
+//! Review of SP applications by a second user.
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -22,7 +22,7 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(decide, SpAdmit).forward_by_id::<SpApplicationId>()]
 }
 
-/// The words for risk grades.
+/// The names of the risk grades.
 const GRADES: [(&str, RiskGrade); 3] =
     [(RiskGrade::A.name(), RiskGrade::A), (RiskGrade::B.name(), RiskGrade::B), (RiskGrade::C.name(), RiskGrade::C)];
 
