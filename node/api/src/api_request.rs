@@ -116,7 +116,11 @@ impl ApiRequest {
         let is_utf8 =
             |label: &str| ["utf-8", "utf8", "us-ascii", "ascii"].iter().any(|known| label.eq_ignore_ascii_case(known));
         if charset.map(|label| label.trim().trim_matches(['"', '\''])).any(|label| !is_utf8(label)) {
-            return Err(Problem::field(EdgeCode::UnsupportedMediaType, "content-type", "JSON is encoded in UTF-8"));
+            return Err(Problem::field(
+                EdgeCode::UnsupportedMediaType,
+                "content-type",
+                "JSON must be encoded in UTF-8",
+            ));
         }
         json::parse(&self.body)
     }
@@ -124,7 +128,7 @@ impl ApiRequest {
     /// Checks that the body has this media type and is not compressed.
     pub(crate) fn media_type(&self, wanted: &'static str) -> Result<(), Problem> {
         let refuse = |field: &'static str| {
-            Err(Problem::field(EdgeCode::UnsupportedMediaType, field, format!("only {wanted} is taken, uncompressed")))
+            Err(Problem::field(EdgeCode::UnsupportedMediaType, field, format!("send {wanted}, uncompressed")))
         };
         let given = self.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
         let given = given.split(';').next().unwrap_or_default().trim();

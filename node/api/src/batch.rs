@@ -96,7 +96,7 @@ impl<'a> Line<'a> {
 
     /// Returns the line as a single request, for forwarding.
     pub(super) fn alone(&self) -> ApiRequest {
-        let (mut parts, ()) = Request::post(self.path).body(()).expect("a path of ours").into_parts();
+        let (mut parts, ()) = Request::post(self.path).body(()).expect("the path is valid").into_parts();
         parts.headers = HeaderMap::clone(self.batch.headers());
         parts
             .headers
@@ -192,7 +192,7 @@ pub(super) async fn answer<K: Kind>(api: &ApiState, call: &ApiRequest) -> Answer
     call.key()?;
     let BatchAsk { requests } = call.json()?;
     if !(1..=LINES_MAX).contains(&requests.len()) {
-        return Err(Problem::field(EdgeCode::OutOfRange, "requests", format!("1 to {LINES_MAX} of them")));
+        return Err(Problem::field(EdgeCode::OutOfRange, "requests", format!("1 to {LINES_MAX} requests")));
     }
     let mut by_subscriber = Vec::<Vec<_>>::new();
     let mut places = BTreeMap::new();

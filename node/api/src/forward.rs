@@ -70,7 +70,7 @@ pub(super) fn answer(reply: PeerReply) -> Answer {
     let mut response = Response::new(Body::from(reply.body));
     // An invalid status cannot have come from one of our nodes.
     *response.status_mut() = StatusCode::from_u16(reply.status)
-        .map_err(|_| Problem::detailed(EdgeCode::OutcomeUnknown, "the other province's answer was not understood"))?;
+        .map_err(|_| Problem::detailed(EdgeCode::OutcomeUnknown, "the other province's response is invalid"))?;
     for (name, value) in reply.headers {
         let known = ANSWER_HEADERS.iter().find(|known| known.as_str() == name);
         if let (Some(name), Ok(value)) = (known, HeaderValue::from_str(&value)) {

@@ -47,7 +47,7 @@ pub struct ApiProblem {
 
 impl From<Problem> for ApiProblem {
     fn from(problem: Problem) -> Self {
-        serde_json::from_slice(&problem.to_json()).expect("a problem is written as one")
+        serde_json::from_slice(&problem.to_json()).expect("a problem document deserializes")
     }
 }
 
@@ -148,7 +148,7 @@ async fn decode<T: DeserializeOwned>(response: Response) -> Result<T, ApiProblem
     }
     let body = response.into_body().collect().await.map(|body| body.to_bytes()).unwrap_or_default();
     let unclear = |error: serde_json::Error| {
-        tracing::error!(%error, %status, "an answer of the callers' interface was not understood");
+        tracing::error!(%error, %status, "cannot decode an API response");
         // The change may have been applied, so do not report a failure.
         ApiProblem::from(EdgeCode::OutcomeUnknown)
     };

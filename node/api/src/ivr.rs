@@ -156,7 +156,7 @@ struct Understood<'a> {
 #[utoipa::path(
     post, path = "/v1/ivr/calls/{call}/steps", tag = "accounts", operation_id = "step_ivr_call",
     params(
-        ("call" = String, Path, pattern = "^[!-~]{1,64}$", description = "The gateway's name for the call: 1 to 64 visible ASCII characters"),
+        ("call" = String, Path, pattern = "^[!-~]{1,64}$", description = "The gateway's id of the call: 1 to 64 visible ASCII characters"),
     ),
     request_body = StepAsk<'_>,
     responses((status = 200, description = "Prompts to play and keys to collect", content(
@@ -167,10 +167,10 @@ struct Understood<'a> {
 pub(crate) async fn step(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.key()?;
     let Who::VoiceGateway(gateway) = &call.caller.who else {
-        return Err(Problem::field(EdgeCode::BadSignature, "mpss-signature", "a voice gateway signs its requests"));
+        return Err(Problem::field(EdgeCode::BadSignature, "mpss-signature", "a voice gateway must sign its requests"));
     };
     let Some(key) = api.context.settings.ivr.state_key_bytes() else {
-        return Err(Problem::field(EdgeCode::BadSignature, "mpss-signature", "no voice gateway is known here"));
+        return Err(Problem::field(EdgeCode::BadSignature, "mpss-signature", "no voice gateway is configured"));
     };
     let form;
     let json;
@@ -198,10 +198,14 @@ impl ApiParts {
         }
         let now = self.real_ms();
         if asked.of.started_at > now + AHEAD_MS {
-            return Err(Problem::field(EdgeCode::InvalidTime, "started_at", "no call begins later than now"));
+            return Err(Problem::field(EdgeCode::InvalidTime, "started_at", "must not be in the future"));
         }
         if now.saturating_sub(asked.of.started_at) > self.context.settings.ivr.call_lifetime_ms {
-            return Err(Problem::field(EdgeCode::CallExpired, "started_at", "the call has gone on for too long"));
+            return Err(Problem::field(
+                EdgeCode::CallExpired,
+                "started_at",
+                "the call has exceeded its maximum duration",
+            ));
         }
         let standing = asked.standing(key).or_else(|problem| {
             let others = self.context.settings.other_keys(mpss_config::VersionedKey::Ivr);
@@ -264,11 +268,11 @@ impl Understood<'_> {
         let refuse = |what: &'static str| Err(Problem::field(EdgeCode::InvalidCallState, "state", what));
         match (self.of.step, self.state) {
             (1, None) => Ok(None),
-            (1, Some(_)) => refuse("a call begins without one"),
-            (_, None) => refuse("only the first step has none"),
+            (1, Some(_)) => refuse("must be absent in the first step"),
+            (_, None) => refuse("required after the first step"),
             (_, Some(state)) => match token::open(key, &self.of, state) {
                 Some(standing) => Ok(Some(standing)),
-                None => refuse("not the one that was given out for this step of this call"),
+                None => refuse("was not issued for this step of this call"),
             },
         }
     }
@@ -289,7 +293,7 @@ fn understand<'a>(ask: &'a StepAsk<'_>, gateway: &'a str, call: &'a str) -> Resu
 
 fn understand_form<'a>(form: &'a Query, gateway: &'a str, call: &'a str) -> Result<Understood<'a>, Problem> {
     let step = form.required("step")?;
-    let step = step.parse().map_err(|_| Problem::field(EdgeCode::OutOfRange, "step", "a whole number from 1 on"))?;
+    let step = step.parse().map_err(|_| Problem::field(EdgeCode::OutOfRange, "step", "an integer of at least 1"))?;
     let fields = Fields {
         caller: form.required("caller")?,
         called: form.get("called"),
@@ -322,7 +326,7 @@ impl<'a> Fields<'a> {
             return Err(Problem::field(EdgeCode::InvalidId, "call", "1 to 64 visible ASCII characters"));
         }
         if step == 0 {
-            return Err(Problem::field(EdgeCode::OutOfRange, "step", "a whole number from 1 on"));
+            return Err(Problem::field(EdgeCode::OutOfRange, "step", "an integer of at least 1"));
         }
         let LogTime(started_at) = field::time("started_at", self.started_at)?;
         let ended = field::choice("status", self.status, &STATUSES)?;

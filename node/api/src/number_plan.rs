@@ -59,22 +59,22 @@ pub(crate) struct InstalledPlan {
 /// for an invalid file names the line.
 #[utoipa::path(
     put, path = "/v1/number-plan", tag = "number plan", operation_id = "install_number_plan",
-    params(("epoch" = u64, Query, description = "The plan's epoch, 1 to 9223372036854775807; higher than the one in force", example = 2)),
+    params(("epoch" = u64, Query, description = "The plan's epoch, 1 to 9223372036854775807; higher than the active one", example = 2)),
     request_body(content = String, content_type = "text/csv", description = "The plan, at most 4 MiB"),
-    responses((status = 200, description = "In force", body = InstalledPlan)),
+    responses((status = 200, description = "The new version is active", body = InstalledPlan)),
 )]
 pub(crate) async fn install(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;
     let query = call.query(&["epoch"])?;
     let epoch: u64 = (query.required("epoch")?.parse().ok())
         .filter(|epoch| (1..=field::NUMBER_MAX).contains(epoch))
-        .ok_or_else(|| Problem::field(EdgeCode::OutOfRange, "epoch", "a whole number, from 1 on"))?;
+        .ok_or_else(|| Problem::field(EdgeCode::OutOfRange, "epoch", "an integer of at least 1"))?;
     call.media_type("text/csv")?;
     let plan = parse_plan_bytes(&call.body, epoch).map_err(|error| {
         Problem::field(EdgeCode::InvalidNumberPlan, format!("line {}", error.line), error.to_string())
     })?;
     let ranges = plan.ranges.len();
-    let text = std::str::from_utf8(&call.body).expect("a plan that was read is UTF-8");
+    let text = std::str::from_utf8(&call.body).expect("a parsed plan is UTF-8");
     let request = call.request(key, &text);
     let reply = api.propose(request, Verb::InstallNumberPlan(Box::new(plan))).await?;
     Ok(response::changed(StatusCode::OK, &InstalledPlan { epoch, ranges, log_index: reply.index }, &reply))
@@ -137,7 +137,7 @@ const OPERATORS: [(&str, Operator); 7] = {
 #[utoipa::path(
     post, path = "/v1/number-plan/portability", tag = "number plan", operation_id = "port_number",
     request_body = PortNumberAsk<'_>,
-    responses((status = 201, description = "Noted", body = PortedNumber)),
+    responses((status = 201, description = "Recorded", body = PortedNumber)),
 )]
 pub(crate) async fn port(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;

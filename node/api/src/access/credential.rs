@@ -51,13 +51,13 @@ impl ApiParts {
         };
         match credential {
             Credential::Sp => Ok(Caller::new(Who::Sp(Box::pin(self.signed_by(call)).await?), Proof::Signature)),
-            Credential::Bank => shared(Who::Bank, self.context.rails.bank_door_key.as_deref(), "no bank is known here"),
-            Credential::Upp => shared(Who::Upp, self.context.rails.upp_door_key.as_deref(), "no UPP is known here"),
+            Credential::Bank => shared(Who::Bank, self.context.rails.bank_door_key.as_deref(), "no bank is configured"),
+            Credential::Upp => shared(Who::Upp, self.context.rails.upp_door_key.as_deref(), "no UPP is configured"),
             // A missing idempotency key is reported before a bad signature.
             Credential::SmsCentre => {
                 call.key()?;
                 let key = settings.outbox.sms_door_key_bytes();
-                shared(Who::SmsCentre, key.as_ref().map(|key| key.as_slice()), "no SMS centre is known here")
+                shared(Who::SmsCentre, key.as_ref().map(|key| key.as_slice()), "no SMSC is configured")
             }
             Credential::VoiceGateway => {
                 call.key()?;
@@ -68,7 +68,7 @@ impl ApiParts {
                         Err(problem) => refusal = Some(problem),
                     }
                 }
-                let detail = "no voice gateway is known here";
+                let detail = "no voice gateway is configured";
                 Err(refusal.unwrap_or_else(|| Problem::field(EdgeCode::BadSignature, "mpss-signature", detail)))
             }
         }

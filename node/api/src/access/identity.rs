@@ -226,6 +226,6 @@ impl ApiParts {
 pub(super) fn wrong_province(owner: ProvinceId) -> Problem {
     Problem::detailed(
         EdgeCode::NotYourProvince,
-        format!("this belongs to province {owner}; ask there, with a credential of theirs"),
+        format!("this belongs to province {owner}; send the request there, with a credential of that province"),
     )
 }

@@ -142,7 +142,7 @@ fn reject_internal_headers(parts: &Parts, listener: Option<Door>) -> Result<(), 
         is_to_leader || name.as_str().starts_with(FORWARDED_HEADER) || **name == crate::rails::former_home::FORMER_HOME
     };
     match parts.headers.keys().find(is_internal) {
-        Some(name) => Err(Problem::field(EdgeCode::InvalidValue, name.to_string(), "only nodes send this header")),
+        Some(name) => Err(Problem::field(EdgeCode::InvalidValue, name.to_string(), "only nodes may send this header")),
         None => Ok(()),
     }
 }
@@ -186,7 +186,12 @@ impl AccessCheck<'_> {
             Who::Replica(_) => operation.is_open_to(Outsider::Replica),
             _ => return Err(EdgeCode::CredentialNeeded.into()),
         };
-        let detail = || format!("this is {}; `mpss acts` says who may", operation.acts[0].rule().name);
+        let detail = || {
+            format!(
+                "this requires the permission {}; `mpss acts` lists the roles that have it",
+                operation.acts[0].rule().name
+            )
+        };
         if is_permitted { Ok(()) } else { Err(Problem::refused(Refusal::NotPermitted).because(detail())) }
     }
 

@@ -121,7 +121,7 @@ pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Ans
             .transpose()?,
     };
     if change.new_password.is_none() && change.daily_limit.is_none() && change.per_payment_limit.is_none() {
-        let what = "name new_payment_password, daily_limit or per_payment_limit";
+        let what = "provide new_payment_password, daily_limit or per_payment_limit";
         return Err(Problem::detailed(EdgeCode::NothingToChange, what));
     }
     api.admit(account.bits())?;

@@ -116,7 +116,7 @@ impl CeilingsWire<'_> {
             balance: amount("ceilings.*.*.balance", self.balance.as_str())?,
         };
         if ceilings.per_payment > ceilings.daily {
-            let what = "the ceiling per payment is above the one per day";
+            let what = "the limit per payment must not exceed the daily limit";
             return Err(Problem::field(EdgeCode::InvalidPolicy, "ceilings.*.*.per_payment", what));
         }
         Ok(ceilings)
@@ -206,7 +206,7 @@ pub(crate) struct PolicySet {
 #[utoipa::path(
     put, path = "/v1/policy", tag = "operation", operation_id = "set_policy",
     request_body = PolicyWire<'_>,
-    responses((status = 200, description = "In force", body = PolicySet)),
+    responses((status = 200, description = "The new version is active", body = PolicySet)),
 )]
 pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;

@@ -75,7 +75,7 @@ pub(crate) fn reason_in_words(reason: &PostingReason) -> Option<(&'static str, O
 pub(crate) fn journal_cursor(query: &Query) -> Result<Option<RecordPosition>, Problem> {
     let cursor = query.get("cursor").map(|text| {
         let number = text.parse().ok().filter(|_| text.bytes().all(|byte| byte.is_ascii_digit()));
-        let what = "take next_cursor of the page before";
+        let what = "use next_cursor of the previous page";
         number.map(RecordPosition::from_number).ok_or_else(|| Problem::field(EdgeCode::InvalidCursor, "cursor", what))
     });
     cursor.transpose()
@@ -97,8 +97,8 @@ struct Period {
         ("id" = String, Path, description = "The account", example = "A20260101120000000-44-00001"),
         ("from" = Option<String>, Query, format = DateTime, description = "Not before this time (RFC 3339)", example = "2026-01-01T00:00:00+08:00"),
         ("to" = Option<String>, Query, format = DateTime, description = "Before this time (RFC 3339)", example = "2026-02-01T00:00:00+08:00"),
-        ("cursor" = Option<String>, Query, description = "`next_cursor` of the page before"),
-        ("limit" = Option<u32>, Query, description = "Entries on the page, 1 to 500; 100 when not given"),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page"),
+        ("limit" = Option<u32>, Query, description = "Entries on the page, 1 to 500; default 100"),
     ),
     responses((status = 200, description = "A page", body = StatementResponse)),
 )]

@@ -40,7 +40,7 @@ pub(crate) fn only_fields(request: &TopUpRequest<'_>, fields: &[&str], way: &str
     match given.into_iter().find(|(field, given)| *given && !fields.contains(field)) {
         None => Ok(()),
         Some((field, _)) => {
-            let what = format!("does not belong to a top-up {way}");
+            let what = format!("not allowed for a top-up {way}");
             Err(Problem::field(EdgeCode::ConflictingFields, field, what))
         }
     }
@@ -191,7 +191,7 @@ const IN_CASH: &str = "in cash";
     request_body = TopUpRequest<'_>,
     responses(
         (status = 201, description = "Topped up in cash", body = TopUpBody),
-        (status = 202, description = "The recharge card is being checked, or the bank is asked", body = CardTopUpResponse),
+        (status = 202, description = "Accepted; the request to the recharge platform or bank is pending", body = CardTopUpResponse),
     ),
 )]
 pub(crate) async fn make(State(api): State<ApiState>, call: ApiRequest) -> Answer {

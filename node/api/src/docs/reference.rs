@@ -153,7 +153,7 @@ fn kind(document: &Value, schema: &Value) -> String {
     match (named.unwrap_or("object"), schema["format"].as_str()) {
         ("array", _) => format!("list of {}", kind(document, &schema["items"])),
         ("string", Some("date-time")) => "time".to_owned(),
-        ("string", Some("password")) => "secret text".to_owned(),
+        ("string", Some("password")) => "password".to_owned(),
         ("string", _) => "text".to_owned(),
         ("integer", _) => "whole number".to_owned(),
         (other, _) => other.to_owned(),

@@ -102,10 +102,11 @@ fn understand(wire: &BillPolicyWire<'_>) -> Result<BillPolicy, Problem> {
             daily: amount("ceilings.*.daily", line.daily.as_str())?,
         };
         if ceilings[kind as usize][tier as usize].replace(of).is_some() {
-            return Err(Problem::field(EdgeCode::InvalidPolicy, "ceilings", "a kind and tier is named twice"));
+            return Err(Problem::field(EdgeCode::InvalidPolicy, "ceilings", "an account kind and tier appear twice"));
         }
     }
-    let missing = || Problem::field(EdgeCode::InvalidPolicy, "ceilings", "a line for each kind and tier");
+    let missing =
+        || Problem::field(EdgeCode::InvalidPolicy, "ceilings", "provide one entry for each account kind and tier");
     let mut whole = BillPolicy::default().ceilings;
     for (to, from) in whole.iter_mut().flatten().zip(ceilings.iter().flatten()) {
         *to = from.ok_or_else(missing)?;
@@ -122,7 +123,7 @@ fn understand(wire: &BillPolicyWire<'_>) -> Result<BillPolicy, Problem> {
     if policy.is_consistent() {
         return Ok(policy);
     }
-    let what = "a ceiling is nothing, above what one request may be, or above the one per day";
+    let what = "each limit must be positive, within the maximum amount of a request, and not above the daily limit";
     Err(Problem::field(EdgeCode::InvalidPolicy, "ceilings", what))
 }
 
@@ -131,7 +132,7 @@ fn understand(wire: &BillPolicyWire<'_>) -> Result<BillPolicy, Problem> {
 /// Returns the active policy of this province.
 #[utoipa::path(
     get, path = "/v1/bill-policy", tag = "operation", operation_id = "show_bill_policy",
-    responses((status = 200, description = "The rules", body = BillPolicyWire<'_>)),
+    responses((status = 200, description = "The policy", body = BillPolicyWire<'_>)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
@@ -156,7 +157,7 @@ pub(crate) struct BillPolicySet {
 #[utoipa::path(
     put, path = "/v1/bill-policy", tag = "operation", operation_id = "set_bill_policy",
     request_body = BillPolicyWire<'_>,
-    responses((status = 200, description = "In force", body = BillPolicySet)),
+    responses((status = 200, description = "The new version is active", body = BillPolicySet)),
 )]
 pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;

@@ -26,7 +26,7 @@ pub(crate) fn routes() -> Vec<Route> {
         ("id" = String, Path, description = "The product that pays such bills", example = "G20260101120000000-44-00001"),
         ("number" = String, Query, pattern = "^[!-~]{1,32}$", description = "The bill's number", example = "E-2026-10-008650"),
     ),
-    responses((status = 200, description = "The bill as it stands", body = BillResponse)),
+    responses((status = 200, description = "The bill's current status", body = BillResponse)),
 )]
 pub(crate) async fn query(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let query = call.query(&["number"])?;

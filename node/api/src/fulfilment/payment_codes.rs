@@ -94,13 +94,13 @@ pub(crate) struct OrderAsk<'a> {
 #[utoipa::path(
     post, path = "/v1/pay-per-use/orders", tag = "orders", operation_id = "place_order_by_code",
     request_body = OrderAsk<'_>,
-    responses((status = 201, description = "Taken", body = OrderResponse)),
+    responses((status = 201, description = "Accepted", body = OrderResponse)),
 )]
 pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;
     let ask: OrderAsk<'_> = call.json()?;
     let asked_at = call.forwarded_by().unwrap_or_else(|| api.here());
-    let malformed = || Problem::field(EdgeCode::InvalidValue, "payment_code", "no payment code has these digits");
+    let malformed = || Problem::field(EdgeCode::InvalidValue, "payment_code", "not a valid payment code");
     let order = OrderByCode {
         product: field::id::<ProductId>("product_id", ask.product_id.as_str())?,
         quantity: field::within("quantity", ask.quantity, 1..=QUANTITY_MAX)?,

@@ -234,8 +234,8 @@ fn open(state: &ProvinceState, order: OrderId, safe: &CardCipher) -> Result<Vec<
     let cards = state.cards_of(order).unwrap_or_default();
     let opened = cards.into_iter().map(|card| {
         let pin = safe.open(card.product, card.number, &card.pin).map_err(|error| {
-            tracing::error!(%order, card = card.number.masked(), %error, "a card cannot be shown");
-            Problem::detailed(EdgeCode::Internal, "a card cannot be opened by this node")
+            tracing::error!(%order, card = card.number.masked(), %error, "cannot decrypt the PIN of a card");
+            Problem::detailed(EdgeCode::Internal, "this node cannot decrypt a card's PIN")
         })?;
         Ok(RevealedCard {
             number: card.number.to_string(),

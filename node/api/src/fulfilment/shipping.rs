@@ -46,7 +46,7 @@ pub(crate) fn recipient(
         return Ok(None);
     }
     let part = |field, given: Option<&Str<'_>>, most| {
-        let missing = || Problem::field(EdgeCode::MissingField, field, "a recipient has name, phone and address");
+        let missing = || Problem::field(EdgeCode::MissingField, field, "a recipient needs a name, phone and address");
         // A pasted address may contain line breaks.
         let lines = given.ok_or_else(missing)?.as_str().split(['\r', '\n', '\t']).map(str::trim);
         let one_line = lines.filter(|line| !line.is_empty()).collect::<Vec<_>>().join(" ");

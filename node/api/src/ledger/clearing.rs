@@ -91,7 +91,7 @@ impl PostingBody {
     get, path = "/v1/clearing-postings", tag = "operation", operation_id = "list_clearing_postings",
     params(
         ("from" = Option<String>, Query, format = DateTime, description = "Not before this time (RFC 3339)", example = "2026-01-01T00:00:00+08:00"),
-        ("cursor" = Option<String>, Query, description = "`next_cursor` of the page before"),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page"),
     ),
     responses((status = 200, description = "A page", body = PageBody)),
 )]

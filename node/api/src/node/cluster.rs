@@ -352,7 +352,7 @@ impl MembersAsk<'_> {
         for (field, given) in given {
             match (given, wanted.contains(&field)) {
                 (true, false) => {
-                    return Err(Problem::field(EdgeCode::ConflictingFields, field, "does not belong to this change"));
+                    return Err(Problem::field(EdgeCode::ConflictingFields, field, "not allowed for this change"));
                 }
                 (false, true) => {
                     return Err(Problem::field(EdgeCode::MissingField, field, "required for this change"));
@@ -377,7 +377,7 @@ impl MembersAsk<'_> {
                     && port.parse::<u16>().is_ok_and(|port| port > 0)
             });
         if !is_address {
-            return Err(Problem::field(EdgeCode::InvalidUrl, "raft_address", "written as host:port"));
+            return Err(Problem::field(EdgeCode::InvalidUrl, "raft_address", "expected host:port"));
         }
         Ok(Member { raft_address: raft_address.to_owned(), http_url: text::url("http_url", http_url)? })
     }

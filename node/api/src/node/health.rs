@@ -69,13 +69,13 @@ pub(crate) async fn ready(State(api): State<ApiState>) -> Answer {
     }
     if !api.context.replica.contact().is_led {
         return not_ready(if role == Role::Leader {
-            "this node leads and hears no quorum of its group"
+            "this node is the leader but has no contact with a quorum"
         } else {
-            "this node does not hear the leader"
+            "this node has no contact with the leader"
         });
     }
     if api.context.replica.read(|state| state.plan().epoch) == 0 {
-        return not_ready("no number plan is in force yet");
+        return not_ready("no number plan is active yet");
     }
     if api.context.settings.auth.is_development()
         && !api.context.replica.read(mpss_core::staff::built_in::is_provisioned)

@@ -76,11 +76,11 @@ const KINDS: [(&str, &str, &str); 14] = [
     ("agent_cash", "代理点现金", "Cash at agents"),
     ("rail_held", "渠道预扣", "Held at banks and carriers"),
     ("rail_clearing", "渠道应收", "Receivable from banks and carriers"),
-    ("rail_returning", "渠道退回中", "On its way back to subscribers"),
+    ("rail_returning", "渠道退回中", "Being returned to subscribers"),
     ("suspense", "挂账", "Suspense"),
     ("prize_pool", "奖池", "Prize pools"),
     ("settlement_account", "结算账户", "Settlement account"),
-    ("awards_pending", "派奖处理中", "Prizes under way"),
+    ("awards_pending", "派奖处理中", "Prizes in progress"),
     ("awards_waiting", "待领奖金", "Prizes not collected yet"),
     ("tax_payable", "代扣税款", "Tax withheld"),
 ];

@@ -33,14 +33,14 @@ pub(super) fn routes() -> Vec<Route> {
     info(
         title = "MPSS",
         description = "移动支付业务系统 (mobile payment service system): the public API of a node of one province, or of the national platform (`00`).\n\n\
-Amounts are decimal texts in yuan with two places, never numbers. Times are RFC 3339. Provinces are two-digit GB/T 2260 codes. \
-Subscriber numbers have 11 digits; `+86`, `86` and `tel:` in front are normalised away. Unknown fields are refused.\n\n\
-Every change carries `Idempotency-Key`: the same key with the same content gets the first answer again, with `Idempotent-Replayed: true`; \
-with other content it is refused as `duplicate_request`. Any node of any province may be asked.\n\n\
-`x-mpss-door` names the listeners at which an operation is served, and `x-mpss-act` its lines in the table that `mpss acts` prints. \
-A demo or sandbox on loopback has one listener and asks for no bearer token.\n\n\
+Amounts are decimal strings in yuan with two decimals, never numbers. Times are RFC 3339. Provinces are two-digit GB/T 2260 codes. \
+Subscriber numbers have 11 digits; the prefixes `+86`, `86` and `tel:` are removed. Unknown fields are refused.\n\n\
+Every write requires an `Idempotency-Key`: the same key with the same content replays the first response, with `Idempotent-Replayed: true`; \
+with other content it is refused as `duplicate_request`. Subscribers may send requests to any node of any province.\n\n\
+`x-mpss-door` names the listeners at which an operation is served, and `x-mpss-act` its permissions in the table that `mpss acts` prints. \
+In development mode one listener serves all operations and accepts the built-in tokens.\n\n\
 Errors are `application/problem+json` (RFC 9457) with a stable `code` and `number`: 400 malformed, 404 not found, 422 refused by a business rule, \
-429 and 503 not now and nothing happened (`Retry-After`, `mpss-not-done: 1`), 504 unknown: ask again with the same key.",
+429 and 503 not applied, retry later (`Retry-After`, `mpss-not-done: 1`), 504 outcome unknown, retry with the same key.",
         license(name = "Apache-2.0", identifier = "Apache-2.0"),
     ),
     tags(
@@ -54,7 +54,7 @@ Errors are `application/problem+json` (RFC 9457) with a stable `code` and `numbe
         (name = "transfers", description = "Transfers between subscribers (手机转账)"),
         (name = "accounting", description = "CDR files, reconciliation, balancing, settlement and the day-end close"),
         (name = "number plan", description = "Number ranges, home provinces and ported numbers"),
-        (name = "staff", description = "Sessions, people, tokens, the second person and the audit log; where callers are proved"),
+        (name = "staff", description = "Sessions, staff users, tokens, approvals and the audit log"),
         (name = "operation", description = "Health, metrics, cluster and trial balance of a node"),
     ),
 )]
@@ -70,15 +70,15 @@ const PROBLEM: &str = "application/problem+json";
 /// The name and description of the security scheme for SPs.
 const SP_SIGNATURE: (&str, &str) = (
     "sp_signature",
-    "HTTP Message Signatures (RFC 9421) in the headers `Signature-Input` and `Signature`. Covered are `@method`, `@target-uri` (or \
-     `@authority`, `@path` and `@query`), and of a change `content-type`, `content-digest` (RFC 9530) and `idempotency-key`; with `created`, \
-     `keyid`, `alg` and `nonce`. `/docs/become-an-sp` has an example that runs.",
+    "HTTP Message Signatures (RFC 9421) in the headers `Signature-Input` and `Signature`. The signature covers `@method`, `@target-uri` (or \
+     `@authority`, `@path` and `@query`), and for a write `content-type`, `content-digest` (RFC 9530) and `idempotency-key`; with `created`, \
+     `keyid`, `alg` and `nonce`. `/docs/become-an-sp` has a runnable example.",
 );
 
 /// The security scheme for the bank, the UPP, the SMSC and voice gateways.
 const SHARED_KEY: (&str, &str) = (
     "shared_key",
-    "`t=MILLISECONDS,v1=HMAC` with the HMAC-SHA256 in hex of `MILLISECONDS\\nMETHOD\\nTARGET\\n` and the body, by the key agreed with whoever asks.",
+    "`t=MILLISECONDS,v1=HMAC` with the HMAC-SHA256 in hex of `MILLISECONDS\\nMETHOD\\nTARGET\\n` and the body, using the caller's shared key.",
 );
 
 /// The description of the security scheme for subscribers, channels, staff users and scripts.
@@ -87,7 +87,7 @@ const BEARER: &str = "`Authorization: Bearer` with a session or a token. A chann
 
 /// Returns the `traceparent` header, which any request may carry.
 fn traceparent() -> Parameter {
-    header_parameter("traceparent", "Trace context (W3C); passed on through provinces", Required::False)
+    header_parameter("traceparent", "Trace context (W3C); forwarded between provinces", Required::False)
 }
 
 fn header_parameter(name: &str, description: &str, required: Required) -> Parameter {
@@ -138,7 +138,7 @@ fn error_codes() -> RefOr<Schema> {
     let codes = EdgeCode::ALL.iter().map(|code| code.code()).chain(Refusal::LIST.iter().map(|refusal| refusal.code));
     let schema = ObjectBuilder::new()
         .schema_type(SchemaType::new(Type::String))
-        .description(Some("Stable names of errors; `/docs/errors` explains each"))
+        .description(Some("Stable error codes; `/docs/errors` explains each"))
         .enum_values(Some(codes));
     schema.build().into()
 }
@@ -159,17 +159,17 @@ fn open_to_newer_codes(mut problem: RefOr<Schema>) -> RefOr<Schema> {
 
 fn complete_one(operation: &mut Operation, path: &str, changes: bool) {
     problem(operation, "401", "Credential or signature missing or invalid; `code` says why", false);
-    problem(operation, "403", "The caller may not do this", false);
+    problem(operation, "403", "The caller lacks the permission", false);
     if !path.starts_with("/v1/") {
         // Health checks and documentation have no idempotency key and no business refusals.
-        problem(operation, "503", "Temporarily unavailable; nothing happened", true);
+        problem(operation, "503", "Temporarily unavailable; the request was not applied", true);
         problem(operation, "500", "Internal error", false);
         return;
     }
     let parameters = operation.parameters.get_or_insert_default();
     parameters.push(RefOr::T(traceparent()));
     if changes {
-        let key = "Idempotency key: the same key with the same content gets the same answer";
+        let key = "Idempotency key: the same key with the same content gets the same response";
         // An operation that derives its key from the body declares the header itself.
         let is_key = |parameter: &RefOr<Parameter>| matches!(parameter, RefOr::T(own) if own.name == "Idempotency-Key");
         let own = parameters.iter().position(is_key).map(|place| parameters.remove(place));
@@ -189,29 +189,34 @@ fn complete_one(operation: &mut Operation, path: &str, changes: bool) {
                     "Position of the change in the province's log",
                     Type::Integer,
                 );
-                answer_header(response, "Idempotent-Replayed", "`true`: the first answer again", Type::String);
+                answer_header(
+                    response,
+                    "Idempotent-Replayed",
+                    "`true` if this is a replay of the first response",
+                    Type::String,
+                );
                 if matches!(status.as_str(), "201" | "202") {
                     answer_header(response, "Location", "URL of the new resource", Type::String);
                 }
             }
         }
     }
-    problem(operation, "400", "Malformed: `field` names what to blame", false);
+    problem(operation, "400", "Malformed request; `field` names the invalid field", false);
     if path.contains('{') {
         problem(operation, "404", "Not found", false);
     }
     problem(operation, "405", "The method is not allowed here; `Allow` names those that are", false);
     if changes {
-        problem(operation, "408", "The body did not arrive in time; nothing happened", false);
+        problem(operation, "408", "The body did not arrive in time; the request was not applied", false);
         problem(operation, "413", "The body is too large", false);
         problem(operation, "415", "The body is of another media type", false);
     }
     problem(operation, "422", "Refused by a business rule; `code` and `number` name it", false);
-    problem(operation, "429", "Too many requests of one caller; nothing happened", true);
+    problem(operation, "429", "The caller's rate limit is exceeded; the request was not applied", true);
     problem(operation, "500", "Internal error", false);
-    problem(operation, "503", "Temporarily unavailable; nothing happened", true);
+    problem(operation, "503", "Temporarily unavailable; the request was not applied", true);
     if changes {
-        problem(operation, "504", "The outcome is unknown: ask again with the same key", false);
+        problem(operation, "504", "The outcome is unknown: retry with the same key", false);
     }
 }
 
@@ -220,8 +225,8 @@ fn problem(operation: &mut Operation, status: &str, description: &str, retry_aft
     let content = ContentBuilder::new().schema(Some(reference)).build();
     let mut response = ResponseBuilder::new().description(description).content(PROBLEM, content).build();
     if retry_after {
-        answer_header(&mut response, "Retry-After", "Seconds after which to ask again", Type::Integer);
-        answer_header(&mut response, "mpss-not-done", "`1`: surely not carried out", Type::String);
+        answer_header(&mut response, "Retry-After", "Seconds to wait before retrying", Type::Integer);
+        answer_header(&mut response, "mpss-not-done", "`1`: the request was definitely not applied", Type::String);
     }
     operation.responses.responses.insert(status.to_owned(), RefOr::T(response));
 }

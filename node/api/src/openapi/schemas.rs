@@ -215,7 +215,7 @@ mod tests {
 
     #[test]
     fn range_is_parsed_from_the_description() {
-        assert_eq!(bounds("Texts shown, 1 to 500; 100 when not given"), Some((1, 500)));
+        assert_eq!(bounds("Maximum number of SMS, 1 to 500; default 100"), Some((1, 500)));
         assert_eq!(bounds("Written to the log"), None);
     }
 

@@ -7,7 +7,7 @@ use utoipa::{OpenApi, ToSchema};
 /// Orders to deliver or to cancel.
 #[derive(ToSchema)]
 #[schema(as = Notices)]
-#[allow(dead_code, reason = "described, never made")]
+#[allow(dead_code, reason = "only describes the schema")]
 struct Notices {
     /// One or more entries, each for a different order.
     notices: Vec<Notice>,
@@ -16,7 +16,7 @@ struct Notices {
 /// One order to deliver or to cancel.
 #[derive(ToSchema)]
 #[schema(as = Notice)]
-#[allow(dead_code, reason = "described, never made")]
+#[allow(dead_code, reason = "only describes the schema")]
 struct Notice {
     /// The idempotency key, identical in every retry. Do not process a repeated entry again; return the first result.
     #[schema(example = "44-1234")]
@@ -71,7 +71,7 @@ struct Notice {
 /// The recipient of a shipment.
 #[derive(ToSchema)]
 #[schema(as = NoticeRecipient)]
-#[allow(dead_code, reason = "described, never made")]
+#[allow(dead_code, reason = "only describes the schema")]
 struct Recipient {
     /// Name.
     #[schema(example = "王芳")]
@@ -87,7 +87,7 @@ struct Recipient {
 /// The SP's response to a webhook.
 #[derive(ToSchema)]
 #[schema(as = NoticeAnswers)]
-#[allow(dead_code, reason = "described, never made")]
+#[allow(dead_code, reason = "only describes the schema")]
 struct Answers {
     /// One result per order. An order without a result is sent again.
     answers: Vec<NoticeAnswer>,
@@ -96,7 +96,7 @@ struct Answers {
 /// The SP's result for one order.
 #[derive(ToSchema)]
 #[schema(as = NoticeAnswer)]
-#[allow(dead_code, reason = "described, never made")]
+#[allow(dead_code, reason = "only describes the schema")]
 struct NoticeAnswer {
     /// The order.
     #[schema(example = "O20260101120000000-44-00001")]
@@ -109,7 +109,7 @@ struct NoticeAnswer {
 /// A bill query.
 #[derive(ToSchema)]
 #[schema(as = BillQuestion)]
-#[allow(dead_code, reason = "described, never made")]
+#[allow(dead_code, reason = "only describes the schema")]
 struct BillQuestion {
     /// The bill.
     bill_query: BillQuery,
@@ -118,7 +118,7 @@ struct BillQuestion {
 /// The bill to look up.
 #[derive(ToSchema)]
 #[schema(as = BillQuery)]
-#[allow(dead_code, reason = "described, never made")]
+#[allow(dead_code, reason = "only describes the schema")]
 struct BillQuery {
     /// Your id.
     #[schema(example = "S20260101120000000-44-00001")]
@@ -134,7 +134,7 @@ struct BillQuery {
 /// The SP's response to a bill query.
 #[derive(ToSchema)]
 #[schema(as = BillAnswer)]
-#[allow(dead_code, reason = "described, never made")]
+#[allow(dead_code, reason = "only describes the schema")]
 struct BillAnswer {
     /// Status of the bill, with its amount while it is due.
     bill: BillStanding,
@@ -143,7 +143,7 @@ struct BillAnswer {
 /// Status of a bill; issued by the SP.
 #[derive(ToSchema)]
 #[schema(as = BillStanding)]
-#[allow(dead_code, reason = "described, never made")]
+#[allow(dead_code, reason = "only describes the schema")]
 struct BillStanding {
     /// `due`, `paid` or `unknown`.
     #[schema(example = "due")]
@@ -170,9 +170,9 @@ struct BillStanding {
 #[utoipa::path(
     post, path = "notices", tag = "sp", operation_id = "receive_notices",
     request_body = Notices,
-    responses((status = 200, description = "Answered", body = Answers)),
+    responses((status = 200, description = "The SP's response", body = Answers)),
 )]
-#[allow(dead_code, reason = "described, never called")]
+#[allow(dead_code, reason = "only describes the operation")]
 fn notices() {}
 
 /// Bill query (账单查询).
@@ -181,9 +181,9 @@ fn notices() {}
 #[utoipa::path(
     post, path = "bill_query", tag = "sp", operation_id = "answer_bill_query",
     request_body = BillQuestion,
-    responses((status = 200, description = "Answered", body = BillAnswer)),
+    responses((status = 200, description = "The SP's response", body = BillAnswer)),
 )]
-#[allow(dead_code, reason = "described, never called")]
+#[allow(dead_code, reason = "only describes the operation")]
 fn bill_query() {}
 
 #[derive(OpenApi)]

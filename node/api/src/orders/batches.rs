@@ -31,7 +31,7 @@ batch::described!(OrderBatch of OrderBatchRequest with PlaceOrderRequest);
 #[utoipa::path(
     post, path = "/v1/order-batches", tag = "orders", operation_id = "place_orders",
     request_body = OrderBatch<'_>,
-    responses((status = 200, description = "A result for each", body = BatchBody<'_>)),
+    responses((status = 200, description = "A result for each request", body = BatchBody<'_>)),
 )]
 async fn place(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     // Nodes forward single lines, never a batch.
@@ -73,7 +73,7 @@ impl Kind for Orders {
             Order::Elsewhere(call, province) => {
                 let reply = Box::pin(api.reply_of(&call, province, None)).await?;
                 let unclear =
-                    || Problem::detailed(EdgeCode::OutcomeUnknown, "the other province's answer was not understood");
+                    || Problem::detailed(EdgeCode::OutcomeUnknown, "the other province's response is invalid");
                 decided_there(&reply).ok_or_else(unclear)
             }
         }

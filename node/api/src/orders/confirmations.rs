@@ -25,7 +25,7 @@ const DECISIONS: [(&str, bool); 2] = [("agree", true), ("refuse", false)];
 #[utoipa::path(
     post, path = "/v1/confirmations", tag = "orders", operation_id = "confirm_purchase",
     request_body = ConfirmOrderRequest<'_>,
-    responses((status = 201, description = "Noted", body = ConfirmationResponse)),
+    responses((status = 201, description = "Recorded", body = ConfirmationResponse)),
 )]
 pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;

@@ -81,14 +81,14 @@ fn purchase_kind(request: &PlaceOrderRequest<'_>) -> Result<PurchaseKind, Proble
     match (bill_of(request)?, shipping::recipient(name, phone, address)?) {
         (None, None) if request.confirm_by_sms => Ok(PurchaseKind::Consent { reserve: false }),
         (_, _) if request.confirm_by_sms => {
-            let what = "neither a bill nor a recipient goes with it";
+            let what = "cannot be combined with a bill or a recipient";
             Err(Problem::field(EdgeCode::ConflictingFields, "confirm_by_sms", what))
         }
         (None, None) => Ok(PurchaseKind::Nothing),
         (Some(bill), None) => Ok(PurchaseKind::Bill(bill)),
         (None, Some(to)) => Ok(PurchaseKind::Recipient(to)),
         (Some(_), Some(_)) => {
-            let what = "a bill is not sent to anybody";
+            let what = "a bill cannot have a recipient";
             Err(Problem::field(EdgeCode::ConflictingFields, "recipient_name", what))
         }
     }
@@ -97,21 +97,22 @@ fn purchase_kind(request: &PlaceOrderRequest<'_>) -> Result<PurchaseKind, Proble
 fn payment_password(request: &PlaceOrderRequest<'_>) -> Result<Option<PaymentPassword>, Problem> {
     match &request.payment_password {
         Some(_) if request.confirm_by_sms => {
-            let what = "either payment_password or confirm_by_sms";
+            let what = "provide payment_password or confirm_by_sms, not both";
             Err(Problem::field(EdgeCode::ConflictingFields, "confirm_by_sms", what))
         }
         None if request.confirm_by_sms => Ok(None),
         Some(password) => field::password("payment_password", password.reveal()).map(Some),
         None if request.bill_number.is_some() => Ok(None),
         None => {
-            let what = "only a bill goes without the payment password";
+            let what = "required unless the order pays a bill";
             Err(Problem::field(EdgeCode::MissingField, "payment_password", what))
         }
     }
 }
 
 fn bill_of(request: &PlaceOrderRequest<'_>) -> Result<Option<Bill>, Problem> {
-    let missing = |field| Problem::field(EdgeCode::MissingField, field, "a bill has a number and an amount");
+    let missing =
+        |field| Problem::field(EdgeCode::MissingField, field, "a bill needs both bill_number and bill_amount");
     match (&request.bill_number, &request.bill_amount) {
         (None, None) => Ok(None),
         (Some(_), None) => Err(missing("bill_amount")),
@@ -139,7 +140,7 @@ const CHANNELS: [(&str, Channel); 5] = [
 #[utoipa::path(
     post, path = "/v1/orders", tag = "orders", operation_id = "place_order",
     request_body = PlaceOrderRequest<'_>,
-    responses((status = 201, description = "Taken", body = OrderResponse)),
+    responses((status = 201, description = "Accepted", body = OrderResponse)),
 )]
 pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;
@@ -198,7 +199,7 @@ pub(super) fn preference_applied(response: &mut Response, wait: Duration) {
     post, path = "/v1/orders/{id}/reversal", tag = "orders", operation_id = "reverse_order",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
     request_body = ReverseOrderRequest<'_>,
-    responses((status = 200, description = "Reversed, or on its way (`reversing`)", body = OrderResponse)),
+    responses((status = 200, description = "Reversed, or in progress (`reversing`)", body = OrderResponse)),
 )]
 pub(crate) async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);
@@ -229,7 +230,7 @@ pub(crate) struct RefundBody {
     post, path = "/v1/orders/{id}/refunds", tag = "orders", operation_id = "refund_order",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
     request_body = RefundOrderRequest<'_>,
-    responses((status = 201, description = "Refunded, or on its way (`pending`)", body = RefundBody)),
+    responses((status = 201, description = "Refunded, or in progress (`pending`)", body = RefundBody)),
 )]
 pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, id): (_, OrderId) = (call.key()?, call.id()?);

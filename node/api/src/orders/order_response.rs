@@ -193,21 +193,21 @@ impl fmt::Display for Detail {
         let refused =
             |f: &mut fmt::Formatter<'_>, refusal: Refusal| write!(f, "{}: {}", refusal.code(), refusal.text_en());
         match self.event {
-            OrderEvent::Created => f.write_str("order taken"),
-            OrderEvent::ConfirmationAsked => f.write_str("the subscriber is asked by text"),
-            OrderEvent::Reserved => f.write_str("the money is set aside"),
-            OrderEvent::Charged(pieces) => write!(f, "the SP charges {pieces} of what was set aside"),
-            OrderEvent::PaymentAsked => f.write_str("the home province is asked to pay"),
+            OrderEvent::Created => f.write_str("order placed"),
+            OrderEvent::ConfirmationAsked => f.write_str("confirmation requested by SMS"),
+            OrderEvent::Reserved => f.write_str("the amount is reserved"),
+            OrderEvent::Charged(pieces) => write!(f, "the SP captures {pieces} of the reserved units"),
+            OrderEvent::PaymentAsked => f.write_str("payment requested from the home province"),
             OrderEvent::Paid => f.write_str("debited by the home province"),
             OrderEvent::Declined(refusal) => refused(f, refusal),
             OrderEvent::DeliveryAsked if self.from_stock => f.write_str("to be delivered from stock"),
-            OrderEvent::DeliveryAsked => f.write_str("the SP is told to deliver"),
+            OrderEvent::DeliveryAsked => f.write_str("delivery requested from the SP"),
             OrderEvent::Delivered if self.from_stock => f.write_str("delivered from stock"),
             OrderEvent::Delivered => f.write_str("the SP has accepted"),
             OrderEvent::ReversalAsked(id, reason) => write!(f, "{} ({id})", reason.name()),
-            OrderEvent::Reversed => f.write_str("the money is back, or was never taken"),
+            OrderEvent::Reversed => f.write_str("the money was returned, or never debited"),
             OrderEvent::RefundAsked(id, amount) => write!(f, "{amount} yuan ({id})"),
-            OrderEvent::Refunded(id, amount) => write!(f, "{amount} yuan are back ({id})"),
+            OrderEvent::Refunded(id, amount) => write!(f, "{amount} yuan refunded ({id})"),
             OrderEvent::RefundDeclined(id, refusal) => {
                 refused(f, refusal)?;
                 write!(f, " ({id})")
@@ -215,9 +215,9 @@ impl fmt::Display for Detail {
             OrderEvent::LateAcceptance => f.write_str("the SP accepted too late; nothing changes"),
             OrderEvent::TicketChecked(place) => write!(f, "ticket {place} was checked"),
             OrderEvent::CardsShown => f.write_str("the buyer has seen the cards"),
-            OrderEvent::Shipped => f.write_str("the goods are on their way"),
-            OrderEvent::Received => f.write_str("the goods are there"),
-            OrderEvent::LatePayment => f.write_str("the payment was confirmed too late; nothing is revived"),
+            OrderEvent::Shipped => f.write_str("the order was shipped"),
+            OrderEvent::Received => f.write_str("the order was received"),
+            OrderEvent::LatePayment => f.write_str("the payment was confirmed too late; nothing changes"),
         }
     }
 }

@@ -26,7 +26,7 @@ pub(crate) fn routes() -> Vec<Route> {
     get, path = "/v1/catalogue", tag = "catalogue", operation_id = "show_catalogue",
     params(
         ("msisdn" = String, Query, description = "The subscriber's number", example = "18912345678"),
-        ("location" = Option<String>, Query, description = "Where the subscriber is now; the province of the node that is asked when not given", example = "44"),
+        ("location" = Option<String>, Query, description = "The subscriber's current province; defaults to the province of the receiving node", example = "44"),
         ("explain" = Option<bool>, Query, description = "Also list products that are hidden, with the reason"),
     ),
     responses((status = 200, description = "Products available", body = CatalogueResponse)),
@@ -41,7 +41,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     }
     let view = api.context.replica.read_linearizable(mpss_domain::State::clone).await.map_err(RequestError::from)?;
     if view.plan().epoch == 0 {
-        return Err(Problem::detailed(EdgeCode::Unavailable, "no number plan is in force yet"));
+        return Err(Problem::detailed(EdgeCode::Unavailable, "no number plan is active yet"));
     }
     let belonging = view
         .plan()

@@ -147,7 +147,7 @@ pub(crate) async fn upload(State(api): State<ApiState>, call: ApiRequest) -> Ans
     put, path = "/v1/products/{id}", tag = "catalogue", operation_id = "change_product",
     params(("id" = String, Path, description = "The product", example = "G20260101120000000-44-00001")),
     request_body = ProductRequest<'_>,
-    responses((status = 200, description = "Changed; in review, or where it was with another delivery deadline", body = ProductResponse)),
+    responses((status = 200, description = "Changed; in review, unless only the delivery deadline changed", body = ProductResponse)),
 )]
 pub(crate) async fn change(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, id): (_, ProductId) = (call.key()?, call.id()?);
@@ -207,10 +207,10 @@ pub(crate) struct ProductPage {
 #[utoipa::path(
     get, path = "/v1/products", tag = "catalogue", operation_id = "list_products",
     params(
-        ("sp_id" = Option<String>, Query, description = "Of this SP only"),
-        ("status" = Option<String>, Query, description = "In this status only: `in_review`, `rejected`, `approved`, `published` or `withdrawn`", example = "in_review"),
-        ("cursor" = Option<String>, Query, description = "`next_cursor` of the page before", example = "G20260101120000000-44-00001"),
-        ("limit" = Option<u32>, Query, description = "Products on the page, 1 to 500; 100 when not given"),
+        ("sp_id" = Option<String>, Query, description = "Only products of this SP"),
+        ("status" = Option<String>, Query, description = "Only this status: `in_review`, `rejected`, `approved`, `published` or `withdrawn`", example = "in_review"),
+        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page", example = "G20260101120000000-44-00001"),
+        ("limit" = Option<u32>, Query, description = "Products on the page, 1 to 500; default 100"),
     ),
     responses((status = 200, description = "A page", body = ProductPage)),
 )]

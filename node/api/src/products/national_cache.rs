@@ -120,11 +120,11 @@ impl ApiParts {
         let said = match self.context.dispatch.forward(ProvinceId::NATIONAL, call).await {
             Ok(reply) if reply.status == 200 => understand(&reply.body).map(Arc::new),
             Ok(reply) => {
-                tracing::debug!(status = reply.status, "the national platform did not say what it sells");
+                tracing::debug!(status = reply.status, "cannot fetch the national catalogue");
                 None
             }
             Err(error) => {
-                tracing::debug!(%error, "the national platform did not say what it sells");
+                tracing::debug!(%error, "cannot fetch the national catalogue");
                 None
             }
         };

@@ -21,8 +21,8 @@ pub(crate) fn routes() -> Vec<Route> {
 #[utoipa::path(
     get, path = "/v1/national-goods", tag = "catalogue", operation_id = "list_national_goods_changes",
     params(
-        ("after" = Option<u64>, Query, description = "Changes after this number, 0 to 9223372036854775807; 0 when not given"),
-        ("limit" = Option<u32>, Query, description = "Changes at most, 1 to 500; 500 when not given"),
+        ("after" = Option<u64>, Query, description = "Changes after this number, 0 to 9223372036854775807; default 0"),
+        ("limit" = Option<u32>, Query, description = "Maximum number of changes, 1 to 500; default 500"),
     ),
     responses((status = 200, description = "Changes", body = ChangesBody)),
 )]

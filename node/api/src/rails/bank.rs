@@ -139,7 +139,7 @@ pub(crate) fn card(bank: &Str<'_>, token: &Str<'_>, last_four: &Str<'_>, mode: &
 #[utoipa::path(
     post, path = "/v1/bank/bindings", tag = "bank", operation_id = "bind_card",
     request_body = BindAsk<'_>,
-    responses((status = 201, description = "The subscriber is asked", body = BindingBody)),
+    responses((status = 201, description = "A confirmation code was sent to the subscriber", body = BindingBody)),
 )]
 pub(crate) async fn bind(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;
@@ -149,7 +149,7 @@ pub(crate) async fn bind(State(api): State<ApiState>, call: ApiRequest) -> Answe
         return Err(Problem::field(
             EdgeCode::InvalidChoice,
             "holder_checked",
-            "a card is bound to its holder's number",
+            "must be true: a card can be bound only to its holder's number",
         ));
     }
     let card = card(&ask.bank, &ask.card_token, &ask.card_last_four, &ask.mode)?;
@@ -209,7 +209,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     params(
         ("id" = String, Path, description = "The binding", example = "B20260101120000000-44-00001"),
     ),
-    responses((status = 200, description = "Ended", body = BindingEndedBody)),
+    responses((status = 200, description = "Revoked", body = BindingEndedBody)),
 )]
 pub(crate) async fn unbind(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, id): (_, BindingId) = (call.key()?, call.id()?);

@@ -31,7 +31,7 @@ pub(crate) async fn take(
     password: PaymentPassword,
 ) -> Answer {
     if api.context.rails.bank.is_none() {
-        let what = "no bank is connected here";
+        let what = "no bank is configured";
         return Err(Problem::field(EdgeCode::TopUpMethodUnsupported, "method", what));
     }
     let request = call.request(call.key()?, ask);

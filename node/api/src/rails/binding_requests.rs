@@ -75,7 +75,7 @@ pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer
     let ask: BindCardRequest<'_> = call.json()?;
     let msisdn = field::msisdn("msisdn", ask.msisdn.as_str())?;
     let bank = digits("bank", ask.bank.as_str(), 8..=11)?.to_owned();
-    let malformed = || Problem::field(EdgeCode::InvalidValue, "card_number", "no card has this number");
+    let malformed = || Problem::field(EdgeCode::InvalidValue, "card_number", "not a valid card number");
     let number = Pan::new(ask.card_number.reveal()).filter(Pan::is_checked).ok_or_else(malformed)?;
     api.check_number(&call, msisdn)?;
     api.admit(msisdn.number())?;

@@ -97,7 +97,7 @@ mod tests {
         assert!(says(201, r#"{"order_number":"U1","order_id":"O1","amount_fen":5}"#));
         assert!(says(422, r#"{"code":"wrong_password","number":10101}"#));
         assert!(says(503, "upstream") && says(200, "upstream"));
-        assert!(!says(200, r#"{"order_number":"U1","amount_fen":0}"#), "forbidden before it came");
+        assert!(!says(200, r#"{"order_number":"U1","amount_fen":0}"#), "reversed before it arrived");
         assert!(!says(422, r#"{"code":"not_home"}"#));
         assert!(!says(404, r#"{"code":"upp_order_not_found"}"#));
     }

@@ -30,7 +30,7 @@ pub(crate) async fn take(
     pin: CardPin,
 ) -> Answer {
     if api.context.rails.recharge.is_none() {
-        let what = "no recharge platform is connected here";
+        let what = "no recharge platform is configured";
         return Err(Problem::field(EdgeCode::TopUpMethodUnsupported, "method", what));
     }
     let safe = api.context.pins.as_ref().ok_or_else(|| Problem::edge(EdgeCode::VaultClosed))?;

@@ -190,7 +190,7 @@ fn paid(reply: &Reply) -> Answer {
     request_body = PayAsk<'_>,
     responses(
         (status = 201, description = "Paid: deliver", body = UppOrderBody),
-        (status = 202, description = "Pending: nobody knows yet; do not deliver", body = UppOrderBody),
+        (status = 202, description = "Pending: the outcome is unknown; do not deliver", body = UppOrderBody),
     ),
 )]
 pub(crate) async fn pay(State(api): State<ApiState>, call: ApiRequest) -> Answer {
@@ -220,8 +220,8 @@ pub(crate) async fn pay(State(api): State<ApiState>, call: ApiRequest) -> Answer
 #[utoipa::path(
     get, path = "/v1/upp/payments/{id}", tag = "upp", operation_id = "show_upp_order",
     params(
-        ("id" = String, Path, pattern = "^[A-Za-z0-9._-]{1,32}$", description = "The UPP's number of the order", example = "UPP202601010000001"),
-        ("msisdn" = String, Query, description = "The payer's number; the home province is found by it", example = "18912345678"),
+        ("id" = String, Path, pattern = "^[A-Za-z0-9._-]{1,32}$", description = "The UPP's order number", example = "UPP202601010000001"),
+        ("msisdn" = String, Query, description = "The payer's phone number, which determines the home province", example = "18912345678"),
     ),
     responses((status = 200, description = "The order", body = UppOrderBody)),
 )]
@@ -264,10 +264,10 @@ pub(crate) struct ReverseAsk<'a> {
 #[utoipa::path(
     post, path = "/v1/upp/payments/{id}/reversal", tag = "upp", operation_id = "reverse_upp_order",
     params(
-        ("id" = String, Path, pattern = "^[A-Za-z0-9._-]{1,32}$", description = "The UPP's number of the order", example = "UPP202601010000001"),
+        ("id" = String, Path, pattern = "^[A-Za-z0-9._-]{1,32}$", description = "The UPP's order number", example = "UPP202601010000001"),
     ),
     request_body = ReverseAsk<'_>,
-    responses((status = 200, description = "Reversed, or the money is on its way back", body = UppOrderBody)),
+    responses((status = 200, description = "Reversed, or the money is being returned", body = UppOrderBody)),
 )]
 pub(crate) async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;
@@ -307,10 +307,10 @@ pub(crate) struct RefundAsk<'a> {
 #[utoipa::path(
     post, path = "/v1/upp/payments/{id}/refunds", tag = "upp", operation_id = "refund_upp_order",
     params(
-        ("id" = String, Path, pattern = "^[A-Za-z0-9._-]{1,32}$", description = "The UPP's number of the order", example = "UPP202601010000001"),
+        ("id" = String, Path, pattern = "^[A-Za-z0-9._-]{1,32}$", description = "The UPP's order number", example = "UPP202601010000001"),
     ),
     request_body = RefundAsk<'_>,
-    responses((status = 200, description = "Refunded, or the money is on its way back", body = UppOrderBody)),
+    responses((status = 200, description = "Refunded, or the money is being returned", body = UppOrderBody)),
 )]
 pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;
@@ -343,10 +343,10 @@ pub(crate) struct ConfirmAsk<'a> {
 #[utoipa::path(
     post, path = "/v1/upp/payments/{id}/confirmation", tag = "upp", operation_id = "confirm_upp_order",
     params(
-        ("id" = String, Path, pattern = "^[A-Za-z0-9._-]{1,32}$", description = "The UPP's number of the order", example = "UPP202601010000001"),
+        ("id" = String, Path, pattern = "^[A-Za-z0-9._-]{1,32}$", description = "The UPP's order number", example = "UPP202601010000001"),
     ),
     request_body = ConfirmAsk<'_>,
-    responses((status = 200, description = "Recorded; `status` says whether it is paid still", body = UppOrderBody)),
+    responses((status = 200, description = "Recorded; `status` shows whether the order is still paid", body = UppOrderBody)),
 )]
 pub(crate) async fn confirm(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;

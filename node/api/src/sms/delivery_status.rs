@@ -64,8 +64,8 @@ fn waiting_delivery(state: &ProvinceState, id: EffectId, msisdn: Msisdn, at: Log
 #[utoipa::path(
     get, path = "/v1/texts", tag = "operation", operation_id = "show_texts",
     params(
-        ("msisdn" = Option<String>, Query, description = "The texts to this number", example = "18912345678"),
-        ("limit" = Option<u32>, Query, description = "Texts shown, 1 to 500; 100 when not given"),
+        ("msisdn" = Option<String>, Query, description = "List the SMS to this number", example = "18912345678"),
+        ("limit" = Option<u32>, Query, description = "Maximum number of SMS, 1 to 500; default 100"),
     ),
     responses((status = 200, description = "Delivery status", body = SmsListResponse)),
 )]

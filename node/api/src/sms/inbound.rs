@@ -51,11 +51,11 @@ pub(crate) struct HeardBody {
 /// Process an inbound SMS (上行短信).
 ///
 /// Called by the SMSC, signed. Identical messages from one number within two minutes are executed and replied to once,
-/// whatever their idempotency keys.
+/// regardless of their idempotency keys.
 #[utoipa::path(
     post, path = "/v1/sms/words", tag = "accounts", operation_id = "hear_sms_words",
     request_body = WordsAsk<'_>,
-    responses((status = 200, description = "Received, executed and answered", body = HeardBody)),
+    responses((status = 200, description = "Received, executed and replied to", body = HeardBody)),
 )]
 pub(crate) async fn hear(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.key()?;
@@ -65,7 +65,7 @@ pub(crate) async fn hear(State(api): State<ApiState>, call: ApiRequest) -> Answe
     let from = Msisdn::as_written(from).map_or_else(|| field::msisdn("from", from), Ok)?;
     let text = ask.text.reveal();
     if text.chars().count() > WORDS_CHARS_MAX {
-        return Err(Problem::field(EdgeCode::InvalidText, "text", format!("up to {WORDS_CHARS_MAX} letters")));
+        return Err(Problem::field(EdgeCode::InvalidText, "text", format!("up to {WORDS_CHARS_MAX} characters")));
     }
     api.admit(from.number())?;
     let reply = api.words.hear(CallerRequest::without_id(call.caller.clone()), from, text).await?;

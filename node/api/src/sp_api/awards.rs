@@ -69,7 +69,7 @@ impl SpAwardAsk<'_> {
 #[utoipa::path(
     post, path = "/v1/sp/awards", tag = "sp", operation_id = "sp_ask_award",
     request_body = SpAwardAsk<'_>,
-    responses((status = 201, description = "Taken; the winner's home pays it out", body = AwardBody)),
+    responses((status = 201, description = "Accepted; the winner's home province pays it out", body = AwardBody)),
 )]
 pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let sp = call.sp()?;

@@ -30,7 +30,7 @@ batch::described!(SpAwardBatch of SpAwardBatchRequest with SpAwardAsk);
 #[utoipa::path(
     post, path = "/v1/sp/charge-batches", tag = "sp", operation_id = "sp_ask_charges",
     request_body = SpChargeBatch<'_>,
-    responses((status = 200, description = "A result for each", body = BatchBody<'_>)),
+    responses((status = 200, description = "A result for each request", body = BatchBody<'_>)),
 )]
 async fn charge(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     batch::answer::<Charges>(&api, &call).await
@@ -43,7 +43,7 @@ async fn charge(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 #[utoipa::path(
     post, path = "/v1/sp/award-batches", tag = "sp", operation_id = "sp_ask_awards",
     request_body = SpAwardBatch<'_>,
-    responses((status = 200, description = "A result for each", body = BatchBody<'_>)),
+    responses((status = 200, description = "A result for each request", body = BatchBody<'_>)),
 )]
 async fn award(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     batch::answer::<Awards>(&api, &call).await

@@ -80,7 +80,7 @@ impl ChargeAsk<'_> {
 #[utoipa::path(
     post, path = "/v1/sp/charges", tag = "sp", operation_id = "sp_ask_charge",
     request_body = ChargeAsk<'_>,
-    responses((status = 201, description = "The subscriber is being asked", body = SpOrderBody)),
+    responses((status = 201, description = "Confirmation was requested from the subscriber", body = SpOrderBody)),
 )]
 pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let sp = call.sp()?;
@@ -111,7 +111,7 @@ pub(crate) struct ChargeReservationAsk {
     post, path = "/v1/sp/orders/{id}/charge", tag = "sp", operation_id = "sp_charge_reservation",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
     request_body = ChargeReservationAsk,
-    responses((status = 200, description = "Charged, or on its way", body = SpOrderBody)),
+    responses((status = 200, description = "Charged, or in progress", body = SpOrderBody)),
 )]
 pub(crate) async fn charge(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let sp = call.sp()?;

@@ -103,14 +103,14 @@ impl ApiParts {
             SpKeyMaterial::Secret(sealed) => {
                 let pins = self.context.pins.as_ref().ok_or(EdgeCode::SecretsClosed)?;
                 let secret = pins.open_sp_secret(sp, id, sealed).map_err(|error| {
-                    tracing::error!(%error, %sp, key = %id, "a secret was sealed with another vault.key");
-                    Problem::detailed(EdgeCode::Unavailable, "this node cannot open the key's secret")
+                    tracing::error!(%error, %sp, key = %id, "a secret was encrypted with another vault.key");
+                    Problem::detailed(EdgeCode::Unavailable, "this node cannot decrypt the key's secret")
                 })?;
                 CheckKey::new(row.algorithm, &secret)
             }
         };
         key.map_err(|error| {
-            tracing::error!(%error, %sp, key = %id, "a key in the state is none");
+            tracing::error!(%error, %sp, key = %id, "a stored SP key is invalid");
             Problem::edge(EdgeCode::Internal)
         })
     }
@@ -136,5 +136,5 @@ fn own_key(sp: SpId, call: &ApiRequest) -> Result<RequestKey, Problem> {
 fn number(name: &'static str, text: Option<&str>) -> Result<u64, Problem> {
     let Some(text) = text else { return Ok(0) };
     let number = text.parse::<u64>().ok().filter(|number| *number <= field::NUMBER_MAX);
-    number.ok_or_else(|| Problem::field(EdgeCode::OutOfRange, name, "a whole number"))
+    number.ok_or_else(|| Problem::field(EdgeCode::OutOfRange, name, "an integer"))
 }

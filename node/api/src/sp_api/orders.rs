@@ -89,7 +89,7 @@ pub(crate) struct SpReversalAsk<'a> {
     post, path = "/v1/sp/orders/{id}/reversal", tag = "sp", operation_id = "sp_reverse_order",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
     request_body = SpReversalAsk<'_>,
-    responses((status = 200, description = "Reversed, or on its way (`reversing`)", body = SpOrderBody)),
+    responses((status = 200, description = "Reversed, or in progress (`reversing`)", body = SpOrderBody)),
 )]
 pub(crate) async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let sp = call.sp()?;
@@ -122,7 +122,7 @@ pub(crate) struct SpRefundBody {
     post, path = "/v1/sp/orders/{id}/refunds", tag = "sp", operation_id = "sp_refund_order",
     params(("id" = String, Path, description = "The order", example = "O20260101120000000-44-00001")),
     request_body = RefundOrderRequest<'_>,
-    responses((status = 201, description = "Refunded, or on its way (`pending`)", body = SpRefundBody)),
+    responses((status = 201, description = "Refunded, or in progress (`pending`)", body = SpRefundBody)),
 )]
 pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let sp = call.sp()?;

@@ -136,11 +136,11 @@ impl ApiParts {
         algorithm: SpKeyAlgorithm,
         ask: &SetKeyAsk<'_>,
     ) -> Result<SpKeyMaterial, Problem> {
-        let missing = |field| Problem::field(EdgeCode::MissingField, field, "this algorithm needs it");
+        let missing = |field| Problem::field(EdgeCode::MissingField, field, "required for this algorithm");
         let wrong = |field, what| Problem::field(EdgeCode::InvalidValue, field, what);
         if algorithm.is_secret() {
             if ask.public_key.is_some() {
-                let what = "this algorithm has a secret, no public key";
+                let what = "this algorithm uses a secret, not a public key";
                 return Err(Problem::field(EdgeCode::ConflictingFields, "public_key", what));
             }
             let given = ask.secret.as_ref().ok_or_else(|| missing("secret"))?.reveal();
@@ -160,13 +160,15 @@ impl ApiParts {
             return Ok(SpKeyMaterial::Secret(sealed));
         }
         if ask.secret.is_some() {
-            let what = "this algorithm has a public key; the private one stays with the SP";
+            let what = "this algorithm uses a public key; do not send the private key";
             return Err(Problem::field(EdgeCode::ConflictingFields, "secret", what));
         }
         let given = ask.public_key.as_ref().ok_or_else(|| missing("public_key"))?;
         let key = hex::decode(given.as_str()).ok().and_then(|bytes| CheckKey::new(algorithm, &bytes).ok());
         let public = key.and_then(|key| key.public_bytes());
-        public.map(SpKeyMaterial::Public).ok_or_else(|| wrong("public_key", "no public key of this algorithm in hex"))
+        public
+            .map(SpKeyMaterial::Public)
+            .ok_or_else(|| wrong("public_key", "not a hex-encoded public key of this algorithm"))
     }
 }
 
@@ -234,7 +236,7 @@ pub(crate) struct EndKeyAsk<'a> {
     post, path = "/v1/sps/{id}/keys/end", tag = "catalogue", operation_id = "end_sp_key",
     params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
     request_body = EndKeyAsk<'_>,
-    responses((status = 200, description = "Ended", body = SpKeyChanged)),
+    responses((status = 200, description = "Revoked", body = SpKeyChanged)),
 )]
 pub(crate) async fn end(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (request, sp): (_, SpId) = (call.key()?, call.id()?);

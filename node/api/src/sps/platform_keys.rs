@@ -92,7 +92,7 @@ pub(crate) struct PlatformKeysBody {
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
     let keys = published(&api.context.settings.sp).map_err(|error| {
-        tracing::error!(%error, "sp.notice_key or sp.published_key");
+        tracing::error!(%error, "invalid sp.notice_key or sp.published_key");
         Problem::edge(EdgeCode::Internal)
     })?;
     let accounting = AccountingKey::of(&api.context.settings).map(|key| PlatformKeyBody::of_accounting(&key.public));

@@ -186,8 +186,8 @@ fn may_see(caller: &Rights, row: &AskedAct) -> bool {
 /// List the pending approval requests that the caller made or may approve.
 #[utoipa::path(
     get, path = "/v1/acts", tag = "staff", operation_id = "list_acts",
-    params(("after" = Option<String>, Query, description = "The last act of the page before", example = "M20260101120000000-44-00001")),
-    responses((status = 200, description = "The oldest 50", body = Vec<ActBody>)),
+    params(("after" = Option<String>, Query, description = "The last approval request of the previous page", example = "M20260101120000000-44-00001")),
+    responses((status = 200, description = "The oldest 50 pending requests", body = Vec<ActBody>)),
 )]
 async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let caller = call.staff()?;
@@ -203,8 +203,8 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answer {
 /// Get an approval request with a preview of its effects.
 #[utoipa::path(
     get, path = "/v1/acts/{id}", tag = "staff", operation_id = "show_act",
-    params(("id" = String, Path, description = "The act", example = "M20260101120000000-44-00001")),
-    responses((status = 200, description = "Kept for a week", body = ActBody)),
+    params(("id" = String, Path, description = "The approval request", example = "M20260101120000000-44-00001")),
+    responses((status = 200, description = "The approval request, which is retained for a week", body = ActBody)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (caller, id, _) = (call.staff()?, call.id()?, call.query(&[])?);
@@ -235,7 +235,7 @@ struct ActDecision {
 /// Approve or reject an approval request.
 #[utoipa::path(
     post, path = "/v1/acts/{id}/decision", tag = "staff", operation_id = "decide_act", request_body = ActDecision,
-    params(("id" = String, Path, description = "The act", example = "M20260101120000000-44-00001")),
+    params(("id" = String, Path, description = "The approval request", example = "M20260101120000000-44-00001")),
     responses((status = 200, description = "Decided", body = ActTaken)),
 )]
 async fn decide(State(api): State<ApiState>, call: ApiRequest) -> Answer {

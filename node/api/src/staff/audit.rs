@@ -46,7 +46,7 @@ fn after(query: &Query) -> Result<u64, Problem> {
     let after = query.get("after").map_or(Ok(0), str::parse);
     field::within(
         "after",
-        after.map_err(|_| Problem::field(EdgeCode::OutOfRange, "after", "a whole number"))?,
+        after.map_err(|_| Problem::field(EdgeCode::OutOfRange, "after", "an integer"))?,
         0..=field::NUMBER_MAX,
     )
 }
@@ -148,7 +148,9 @@ async fn signature(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (_, id, _): (_, PaymentId, _) = (call.staff()?, call.id()?, call.query(&[])?);
     let record = streams::read(&api.context, id.bits(), 0, 1, 0).await?.pop().map(|record| record.body);
     let (Some(JournalBody::DebitSigned(debit)), Some(serving)) = (record, id.province()) else {
-        return Err(Problem::refused(Refusal::PaymentNotFound).of_path().because("no signature of it is kept here"));
+        return Err(Problem::refused(Refusal::PaymentNotFound)
+            .of_path()
+            .because("this province has no signature of the payment"));
     };
     let signature = &debit.signature;
     let certificates = |state: &mpss_domain::State| {

@@ -49,7 +49,7 @@ pub(crate) async fn act(api: &ApiState, request: CallerRequest, command: Verb, s
 pub(super) fn name(field: &'static str, text: &str) -> Result<Name, Problem> {
     let is_plain = text.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_'));
     let name = text.parse().ok().filter(|_| is_plain);
-    name.ok_or_else(|| Problem::field(EdgeCode::InvalidId, field, "1 to 32 small letters, digits, '-' or '_'"))
+    name.ok_or_else(|| Problem::field(EdgeCode::InvalidId, field, "1 to 32 lower-case letters, digits, '-' or '_'"))
 }
 
 fn roles(names: &[String]) -> Result<Vec<Role>, Problem> {

@@ -175,15 +175,14 @@ async fn recover(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let from = call.parts.extensions.get::<mpss_http::accept::From>().map(|from| from.0.to_canonical());
     let is_local = from.is_some_and(|from| from.is_loopback() || from == api.context.settings.listen.operator.ip());
     if node != api.context.number || !is_local {
-        return Err(
-            Problem::refused(mpss_domain::Refusal::NotPermitted).because("a node asks for this on its own machine")
-        );
+        return Err(Problem::refused(mpss_domain::Refusal::NotPermitted)
+            .because("a node must request this from its own machine"));
     }
     let name = super::name("id", call.param("id"))?;
     let ((invitation, link), mut salt) = (invitation(&api, name, ""), [0; 16]);
     api.context.seams.random.fill(&mut salt);
     metrics::counter!("mpss_person_recoveries_total").increment(1);
-    tracing::error!(alarm = "person_recovered", %name, node, "a node asks for a person's invitation");
+    tracing::error!(alarm = "person_recovered", %name, node, "a node requested an invitation for a staff user");
     let command =
         Verb::RecoverPerson(Box::new(RecoverPerson { name, node, invitation, salt: u128::from_be_bytes(salt) }));
     act(&api, CallerRequest::without_id(call.caller), command, link).await

@@ -112,7 +112,7 @@ pub(crate) async fn send(State(api): State<ApiState>, call: ApiRequest) -> Answe
         return Err(Problem::refused(Refusal::SpNotFound).of_path());
     }
     let content_type = call.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    let nothing = || Problem::field(EdgeCode::InvalidText, "body", "the first line names the columns");
+    let nothing = || Problem::field(EdgeCode::InvalidText, "body", "the first line must name the columns");
     let CsvFile { header, rows } =
         CsvFile::read(&csv_file::decode(content_type, &call.body)?, LINES_MAX).ok_or_else(nothing)?;
     let places = csv_file::places_of(&header, COLUMNS, |_| true)?.map(|place| place.expect("each is required"));

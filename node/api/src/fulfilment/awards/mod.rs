@@ -148,7 +148,7 @@ pub(crate) fn key_of(sp: SpId, reference: &str) -> u128 {
 #[utoipa::path(
     post, path = "/v1/awards", tag = "awards", operation_id = "ask_award",
     request_body = AwardAsk<'_>,
-    responses((status = 201, description = "Taken; the winner's home pays it out", body = AwardBody)),
+    responses((status = 201, description = "Accepted; the winner's home province pays it out", body = AwardBody)),
 )]
 pub(crate) async fn ask(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;

@@ -49,7 +49,7 @@ pub(crate) struct AwardPolicyWire<'a> {
 /// Returns the active policy of this province.
 #[utoipa::path(
     get, path = "/v1/award-policy", tag = "awards", operation_id = "show_award_policy",
-    responses((status = 200, description = "The rules", body = AwardPolicyWire<'_>)),
+    responses((status = 200, description = "The policy", body = AwardPolicyWire<'_>)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
@@ -80,7 +80,7 @@ pub(crate) struct AwardPolicySet {
 #[utoipa::path(
     put, path = "/v1/award-policy", tag = "awards", operation_id = "set_award_policy",
     request_body = AwardPolicyWire<'_>,
-    responses((status = 200, description = "In force", body = AwardPolicySet)),
+    responses((status = 200, description = "The new version is active", body = AwardPolicySet)),
 )]
 pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;
@@ -89,13 +89,13 @@ pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer
     for kind in &wire.fallback {
         let kind = field::account_kind("fallback", kind.as_str())?;
         if fallback.contains(&kind) {
-            return Err(Problem::field(EdgeCode::InvalidPolicy, "fallback", "a kind is named twice"));
+            return Err(Problem::field(EdgeCode::InvalidPolicy, "fallback", "an account kind appears twice"));
         }
         fallback.push(kind);
     }
     let approval_from: Money = amount("approval_from", wire.approval_from.as_str())?;
     if !approval_from.is_positive() {
-        return Err(Problem::field(EdgeCode::InvalidPolicy, "approval_from", "above nothing"));
+        return Err(Problem::field(EdgeCode::InvalidPolicy, "approval_from", "must be greater than zero"));
     }
     let policy = AwardPolicy {
         version: field::within("version", wire.version, 1..=field::NUMBER_MAX)?,

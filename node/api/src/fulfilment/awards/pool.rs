@@ -55,7 +55,7 @@ pub(crate) struct PoolBody {
     post, path = "/v1/sps/{id}/prize-pool", tag = "awards", operation_id = "move_prize_pool",
     params(("id" = String, Path, description = "The SP", example = "S20260101120000000-44-00001")),
     request_body = MovePoolAsk<'_>,
-    responses((status = 200, description = "Moved", body = PoolBody)),
+    responses((status = 200, description = "The new balance", body = PoolBody)),
 )]
 pub(crate) async fn move_money(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, sp): (_, SpId) = (call.key()?, call.id()?);

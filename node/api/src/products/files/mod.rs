@@ -188,7 +188,7 @@ pub(crate) async fn take(api: ApiState, call: &ApiRequest, key: RequestKey, whos
 
 /// Parses all lines of a file.
 fn read(text: &str, sp: Option<SpId>) -> Result<Vec<Line>, Problem> {
-    let nothing = || Problem::field(EdgeCode::InvalidText, "body", "the first line names the columns");
+    let nothing = || Problem::field(EdgeCode::InvalidText, "body", "the first line must name the columns");
     let CsvFile { header, rows } = CsvFile::read(text, LINES_MAX).ok_or_else(nothing)?;
     let header = Header::read(&header, sp.is_some())?;
     let mut lines = Vec::new();
@@ -203,7 +203,7 @@ fn read(text: &str, sp: Option<SpId>) -> Result<Vec<Line>, Problem> {
             let before = *first.entry((terms.sp, *reference)).or_insert(number);
             if before != number {
                 let problem = Problem::refused(Refusal::GoodsReferenceUsed).blaming("reference");
-                line.ask = Err(problem.because(format!("line {before} has it")));
+                line.ask = Err(problem.because(format!("already used in line {before}")));
             }
         }
         lines.push(line);
@@ -228,7 +228,7 @@ fn understood(number: u64, header: &Header, row: Result<StringRecord, Problem>, 
         let sp = header.field(&row, Column::SpId).or(beside.as_deref());
         let deadline = header.field(&row, Column::DeliveryDeadlineMs).map(|ms| {
             let wrong =
-                || Problem::field(EdgeCode::WrongType, "delivery_deadline_ms", "a whole number of milliseconds");
+                || Problem::field(EdgeCode::WrongType, "delivery_deadline_ms", "an integer number of milliseconds");
             ms.parse::<u32>().map_err(|_| wrong())
         });
         let ask = ProductRequest {
@@ -262,7 +262,7 @@ fn told(api: ApiState, place: Place, caller: Caller, key: RequestKey, lines: Vec
             }
             None => AnswerLine::Counts(*counts),
         };
-        let mut bytes = serde_json::to_vec(&line).expect("answers are structs of texts and numbers");
+        let mut bytes = serde_json::to_vec(&line).expect("the response serializes");
         bytes.push(b'\n');
         std::future::ready(Some(Ok::<_, std::convert::Infallible>(Bytes::from(bytes))))
     });

@@ -88,7 +88,7 @@ pub(crate) struct RenewedBody {
     post, path = "/v1/sp-applications/{id}/documents", tag = "catalogue", operation_id = "renew_sp_document",
     params(("id" = String, Path, description = "The application", example = "L20260101120000000-44-00001")),
     request_body = RenewAsk,
-    responses((status = 200, description = "In its place", body = RenewedBody)),
+    responses((status = 200, description = "The document is stored", body = RenewedBody)),
 )]
 pub(crate) async fn renew(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let (key, application): (_, SpApplicationId) = (call.key()?, call.id()?);
@@ -134,7 +134,7 @@ pub(crate) struct DueList {
 /// Covers this province, and includes documents that have already expired.
 #[utoipa::path(
     get, path = "/v1/sp-documents", tag = "catalogue", operation_id = "list_due_sp_documents",
-    params(("due_within_days" = Option<u32>, Query, description = "Days ahead, 1 to 3650; 30 when not given")),
+    params(("due_within_days" = Option<u32>, Query, description = "Days ahead, 1 to 3650; default 30")),
     responses((status = 200, description = "Documents that expire soon", body = DueList)),
 )]
 pub(crate) async fn due(State(api): State<ApiState>, call: ApiRequest) -> Answer {

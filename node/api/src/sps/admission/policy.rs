@@ -46,7 +46,7 @@ pub(crate) struct AdmissionPolicyWire<'a> {
 /// Returns the active policy of this province.
 #[utoipa::path(
     get, path = "/v1/sp-admission-policy", tag = "catalogue", operation_id = "show_sp_admission_policy",
-    responses((status = 200, description = "The rules", body = AdmissionPolicyWire<'_>)),
+    responses((status = 200, description = "The policy", body = AdmissionPolicyWire<'_>)),
 )]
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     call.query(&[])?;
@@ -73,7 +73,7 @@ pub(crate) struct AdmissionPolicySet {
 #[utoipa::path(
     put, path = "/v1/sp-admission-policy", tag = "catalogue", operation_id = "set_sp_admission_policy",
     request_body = AdmissionPolicyWire<'_>,
-    responses((status = 200, description = "In force", body = AdmissionPolicySet)),
+    responses((status = 200, description = "The new version is active", body = AdmissionPolicySet)),
 )]
 pub(crate) async fn set(State(api): State<ApiState>, call: ApiRequest) -> Answer {
     let key = call.key()?;
