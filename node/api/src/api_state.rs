@@ -173,7 +173,7 @@ impl ApiParts {
             let plan = state.plan();
             (plan.epoch > 0).then(|| plan.lookup(msisdn, state.now().max(wall)))
         });
-        belonging.ok_or_else(|| Problem::detailed(EdgeCode::Unavailable, "no number plan is active yet"))
+        belonging.ok_or_else(|| Problem::detailed(EdgeCode::Unavailable, "no number plan is installed yet"))
     }
 
     /// Proposes a command that needs no password, and converts a refusal to a problem.

@@ -107,7 +107,7 @@ impl<'a> Line<'a> {
 
 /// A short description of an accepted request.
 #[derive(Debug, Serialize, ToSchema)]
-#[schema(as = Taken)]
+#[schema(as = AcceptedRequest)]
 pub(crate) struct Taken {
     /// The order. For an award, the order of the bet.
     #[schema(value_type = String, example = "O20260101120000000-44-00001")]

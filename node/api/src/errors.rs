@@ -12,6 +12,6 @@ pub(crate) fn of_path(not_done: RequestError) -> Problem {
 /// Logs an outcome that the command cannot have, and returns 500. The command was applied, so the response must not claim
 /// otherwise.
 pub(crate) fn unexpected(reply: &Reply) -> Problem {
-    tracing::error!(outcome = ?reply.outcome, index = reply.index, "an outcome that does not belong to the request");
+    tracing::error!(outcome = ?reply.outcome, index = reply.index, "the outcome does not match the command");
     Problem::edge(EdgeCode::Internal)
 }

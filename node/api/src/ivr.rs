@@ -81,7 +81,7 @@ pub(crate) struct StepAsk<'a> {
 
 /// The next step of a call, for the gateway.
 #[derive(Debug, Serialize, ToSchema)]
-#[schema(as = IvrAnswer)]
+#[schema(as = IvrStepResult)]
 pub(crate) struct AnswerBody<'a> {
     /// The call id.
     call: &'a str,

@@ -52,7 +52,7 @@ pub(crate) struct PolicyWire<'a> {
 /// Limits by account kind.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = CeilingsByKind)]
+#[schema(as = LimitsByKind)]
 pub(crate) struct CeilingsByKind<'a> {
     /// Limits of communication accounts.
     #[serde(borrow)]
@@ -68,7 +68,7 @@ pub(crate) struct CeilingsByKind<'a> {
 /// Limits by real-name tier.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = CeilingsByTier)]
+#[schema(as = LimitsByTier)]
 pub(crate) struct CeilingsByTier<'a> {
     /// Limits if only the phone number is known.
     #[serde(borrow)]
@@ -84,7 +84,7 @@ pub(crate) struct CeilingsByTier<'a> {
 /// The limits of one account kind and tier, in yuan.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = Ceilings)]
+#[schema(as = Limits)]
 pub(crate) struct CeilingsWire<'a> {
     /// The maximum and default limit per payment.
     #[serde(borrow)]

@@ -53,7 +53,7 @@ pub(crate) struct BillPolicyWire<'a> {
 /// Limits of bill payments for one kind of account and one real-name tier.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = BillCeilings)]
+#[schema(as = BillLimits)]
 pub(crate) struct BillCeilingsWire<'a> {
     /// `communication`, `virtual` or `bank`.
     #[serde(borrow)]

@@ -75,7 +75,7 @@ pub(crate) async fn ready(State(api): State<ApiState>) -> Answer {
         });
     }
     if api.context.replica.read(|state| state.plan().epoch) == 0 {
-        return not_ready("no number plan is active yet");
+        return not_ready("no number plan is installed yet");
     }
     if api.context.settings.auth.is_development()
         && !api.context.replica.read(mpss_core::staff::built_in::is_provisioned)

@@ -6,7 +6,7 @@ use utoipa::{OpenApi, ToSchema};
 
 /// Orders to deliver or to cancel.
 #[derive(ToSchema)]
-#[schema(as = Notices)]
+#[schema(as = Webhooks)]
 #[allow(dead_code, reason = "only describes the schema")]
 struct Notices {
     /// One or more entries, each for a different order.
@@ -15,7 +15,7 @@ struct Notices {
 
 /// One order to deliver or to cancel.
 #[derive(ToSchema)]
-#[schema(as = Notice)]
+#[schema(as = Webhook)]
 #[allow(dead_code, reason = "only describes the schema")]
 struct Notice {
     /// The idempotency key, identical in every retry. Do not process a repeated entry again; return the first result.
@@ -70,7 +70,7 @@ struct Notice {
 
 /// The recipient of a shipment.
 #[derive(ToSchema)]
-#[schema(as = NoticeRecipient)]
+#[schema(as = WebhookRecipient)]
 #[allow(dead_code, reason = "only describes the schema")]
 struct Recipient {
     /// Name.
@@ -86,7 +86,7 @@ struct Recipient {
 
 /// The SP's response to a webhook.
 #[derive(ToSchema)]
-#[schema(as = NoticeAnswers)]
+#[schema(as = WebhookResults)]
 #[allow(dead_code, reason = "only describes the schema")]
 struct Answers {
     /// One result per order. An order without a result is sent again.
@@ -95,7 +95,7 @@ struct Answers {
 
 /// The SP's result for one order.
 #[derive(ToSchema)]
-#[schema(as = NoticeAnswer)]
+#[schema(as = WebhookResult)]
 #[allow(dead_code, reason = "only describes the schema")]
 struct NoticeAnswer {
     /// The order.
@@ -108,7 +108,7 @@ struct NoticeAnswer {
 
 /// A bill query.
 #[derive(ToSchema)]
-#[schema(as = BillQuestion)]
+#[schema(as = BillQueryRequest)]
 #[allow(dead_code, reason = "only describes the schema")]
 struct BillQuestion {
     /// The bill.
@@ -133,7 +133,7 @@ struct BillQuery {
 
 /// The SP's response to a bill query.
 #[derive(ToSchema)]
-#[schema(as = BillAnswer)]
+#[schema(as = BillQueryResponse)]
 #[allow(dead_code, reason = "only describes the schema")]
 struct BillAnswer {
     /// Status of the bill, with its amount while it is due.
@@ -142,7 +142,7 @@ struct BillAnswer {
 
 /// Status of a bill; issued by the SP.
 #[derive(ToSchema)]
-#[schema(as = BillStanding)]
+#[schema(as = BillDetails)]
 #[allow(dead_code, reason = "only describes the schema")]
 struct BillStanding {
     /// `due`, `paid` or `unknown`.

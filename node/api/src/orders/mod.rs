@@ -136,7 +136,7 @@ const CHANNELS: [(&str, Channel); 5] = [
 /// Place an order (购买).
 ///
 /// The buyer's home province debits the account. The response may be sent before delivery is final. With
-/// `Prefer: return=minimal` it is a `Taken`, which has only the order's id and status and is cheaper for both sides.
+/// `Prefer: return=minimal` it is an `AcceptedRequest`, which has only the order's id and status and is cheaper for both sides.
 #[utoipa::path(
     post, path = "/v1/orders", tag = "orders", operation_id = "place_order",
     request_body = PlaceOrderRequest<'_>,

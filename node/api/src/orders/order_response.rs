@@ -224,7 +224,7 @@ impl fmt::Display for Detail {
 
 /// A refund of an order.
 #[derive(Debug, Clone, Serialize, ToSchema)]
-#[schema(as = RefundPart)]
+#[schema(as = RefundSummary)]
 pub(crate) struct RefundPart {
     /// The refund's id.
     #[schema(value_type = String, example = "R20260101120000000-44-00001")]

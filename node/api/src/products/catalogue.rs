@@ -41,7 +41,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
     }
     let view = api.context.replica.read_linearizable(mpss_domain::State::clone).await.map_err(RequestError::from)?;
     if view.plan().epoch == 0 {
-        return Err(Problem::detailed(EdgeCode::Unavailable, "no number plan is active yet"));
+        return Err(Problem::detailed(EdgeCode::Unavailable, "no number plan is installed yet"));
     }
     let belonging = view
         .plan()

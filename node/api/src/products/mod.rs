@@ -238,7 +238,7 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answe
 
 /// The result of changing a product's status.
 #[derive(Debug, Serialize, ToSchema)]
-#[schema(as = ProductMoved)]
+#[schema(as = ProductStatusChange)]
 pub(crate) struct ProductMoved {
     /// Id of the product.
     #[schema(value_type = String, example = "G20260101120000000-44-00001")]

@@ -221,7 +221,7 @@ pub(crate) async fn unbind(State(api): State<ApiState>, call: ApiRequest) -> Ans
 
 /// A revoked binding.
 #[derive(Debug, Serialize, ToSchema)]
-#[schema(as = BindingEnded)]
+#[schema(as = BindingRevoked)]
 pub(crate) struct BindingEndedBody {
     /// The binding's id.
     #[schema(value_type = String, example = "B20260101120000000-44-00001")]

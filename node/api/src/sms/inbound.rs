@@ -25,7 +25,7 @@ const WORDS_CHARS_MAX: usize = 500;
 /// An inbound SMS.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = SmsWords)]
+#[schema(as = InboundSms)]
 pub(crate) struct WordsAsk<'a> {
     /// Sender's number.
     #[serde(borrow)]
@@ -39,7 +39,7 @@ pub(crate) struct WordsAsk<'a> {
 
 /// The acknowledgement of an inbound SMS.
 #[derive(Debug, Serialize, ToSchema)]
-#[schema(as = SmsWordsHeard)]
+#[schema(as = InboundSmsReceipt)]
 pub(crate) struct HeardBody {
     /// Always `heard`. The result of the command is sent to the subscriber by SMS.
     #[schema(example = "heard")]

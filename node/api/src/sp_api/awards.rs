@@ -24,7 +24,7 @@ pub(crate) fn routes() -> Vec<Route> {
 /// A request to award a prize. The signature identifies the SP.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = SpAskAward)]
+#[schema(as = SpCreateAward)]
 pub(crate) struct SpAwardAsk<'a> {
     /// The SP's reference for the award.
     #[serde(borrow)]

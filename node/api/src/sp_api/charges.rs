@@ -26,7 +26,7 @@ pub(crate) fn routes() -> Vec<Route> {
 /// A purchase of the SP's own product that the SP initiates for a subscriber.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = SpAskCharge)]
+#[schema(as = SpCreateCharge)]
 pub(crate) struct ChargeAsk<'a> {
     /// The payer's number.
     #[serde(borrow)]

@@ -221,7 +221,7 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Answe
 /// A request to revoke a key.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = EndSpKey)]
+#[schema(as = RevokeSpKey)]
 pub(crate) struct EndKeyAsk<'a> {
     /// Id of the key.
     #[serde(borrow)]

@@ -172,7 +172,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Answe
 
 /// The result of suspending or resuming an SP.
 #[derive(Debug, Serialize, ToSchema)]
-#[schema(as = SpMoved)]
+#[schema(as = SpStatusChange)]
 pub(crate) struct SpMoved {
     /// Id of the SP.
     #[schema(value_type = String, example = "S20260101120000000-44-00001")]

@@ -32,7 +32,7 @@ pub(super) fn routes() -> Vec<Route> {
 
 /// An operation that needs a second user's approval.
 #[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
-#[schema(as = Act)]
+#[schema(as = ApprovalRequest)]
 pub struct ActBody {
     /// The id of the approval request.
     pub act_id: String,

@@ -21,7 +21,7 @@ pub(super) fn routes() -> Vec<Route> {
 /// The maker-checker thresholds. They can only be stricter than the defaults.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = ActPolicy)]
+#[schema(as = ApprovalPolicy)]
 struct ActPolicyWire {
     /// The policy version. Must be higher than the current one.
     #[schema(example = 1)]

@@ -394,7 +394,7 @@ fn webhooks_match_their_schemas() {
         deliver_by: text("2026-01-01T00:00:00Z"),
     };
     let query = BillQuery { sp_id: text("S"), product_id: text("G"), bill_number: text("E") };
-    for (name, sent) in [("Notice", json!(notice)), ("BillQuery", json!(query))] {
+    for (name, sent) in [("Webhook", json!(notice)), ("BillQuery", json!(query))] {
         fits(&document, &schemas[name], &sent, name);
         let (described, sent) = (schemas[name]["properties"].as_object().unwrap(), sent.as_object().unwrap());
         assert!(described.keys().all(|field| sent.contains_key(field)), "{name} has what is never sent");
@@ -417,7 +417,7 @@ fn documented_enum_values_are_complete() {
     };
     let names = |all: &[&str]| all.iter().map(|name| (*name).to_owned()).collect::<BTreeSet<_>>();
     assert_eq!(said("Order", "status"), names(&mpss_domain::OrderStatus::ALL.map(mpss_domain::OrderStatus::name)));
-    assert_eq!(said("Notice", "application"), names(&Application::ALL.map(Application::name)));
+    assert_eq!(said("Webhook", "application"), names(&Application::ALL.map(Application::name)));
     assert_eq!(said("DayCheck", "id"), (1..=9).map(|number| format!("K{number}")).collect());
     assert!(said("TrialBalanceLine", "name").is_empty(), "names of accounts are open");
 }

@@ -116,7 +116,7 @@ impl Calls {
             let plan = state.plan();
             (plan.epoch > 0).then(|| plan.lookup(caller, state.now().max(wall)))
         });
-        let home = home.ok_or_else(|| RequestError::Unavailable("no number plan is active yet".into()))?;
+        let home = home.ok_or_else(|| RequestError::Unavailable("no number plan is installed yet".into()))?;
         let home = home.filter(|found| found.operator == Operator::ChinaTelecom).map(|found| found.home);
         let is_here = home == Some(self.context.province);
         Ok((!is_here).then(|| menu::elsewhere(language, home.map(|province| province.to_string()))))

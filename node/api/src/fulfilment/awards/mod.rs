@@ -35,7 +35,7 @@ pub(crate) fn routes() -> Vec<Route> {
 /// A request to award a prize.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = AskAward)]
+#[schema(as = CreateAward)]
 pub(crate) struct AwardAsk<'a> {
     /// The SP that awards the prize.
     #[serde(borrow)]

@@ -102,7 +102,7 @@ pub(crate) struct CountsBody {
 /// One line of the response.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(untagged)]
-#[schema(as = ProductFileAnswer)]
+#[schema(as = ProductFileResultLine)]
 pub(crate) enum AnswerLine {
     /// Result of one line, in the order of the file.
     Line(LineBody),

@@ -42,7 +42,7 @@ const PAGE_USUAL: usize = 100;
 /// An application to admit an SP.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = AskSpAdmission)]
+#[schema(as = SubmitSpApplication)]
 pub(crate) struct AdmissionAsk<'a> {
     /// The SP's name.
     #[serde(borrow)]
@@ -104,7 +104,7 @@ fn application_response(row: &SpApplication, log_index: u64) -> ApplicationRespo
 
 /// The result of submitting or reviewing an application.
 #[derive(Debug, Serialize, ToSchema)]
-#[schema(as = SpApplicationMoved)]
+#[schema(as = SpApplicationStatusChange)]
 pub(crate) struct ApplicationMoved {
     /// Id of the application.
     #[schema(value_type = String, example = "L20260101120000000-44-00001")]
