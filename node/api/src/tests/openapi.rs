@@ -403,8 +403,8 @@ fn webhooks_match_their_schemas() {
         let fields = schemas[name]["properties"].as_object().unwrap().iter();
         Value::Object(fields.map(|(name, field)| (name.clone(), field["example"].clone())).collect())
     };
-    assert!(serde_json::from_value::<Answer>(sample("NoticeAnswer")).is_ok_and(|answer| answer.result == "accepted"));
-    let bill = serde_json::from_value::<BillAnswer>(sample("BillStanding")).unwrap();
+    assert!(serde_json::from_value::<Answer>(sample("WebhookResult")).is_ok_and(|answer| answer.result == "accepted"));
+    let bill = serde_json::from_value::<BillAnswer>(sample("BillDetails")).unwrap();
     assert!(bill.amount.is_some() && bill.payer.is_some() && bill.period.is_some() && bill.customer.is_some());
 }
 
