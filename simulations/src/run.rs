@@ -1,4 +1,4 @@
-//! One run: set the scene, let people live while faults strike, heal, wait until it is quiet, judge.
+//! One run: set up, run the workload while injecting faults, heal, wait until idle, and check the final state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -21,11 +21,11 @@ use crate::stories;
 use crate::world::SeededRandom;
 use crate::world::clock::BEGIN_MS;
 
-/// How often it is looked whether something strikes or has died.
+/// Interval between checks for due faults and dead processes.
 const LOOK: Duration = Duration::from_millis(100);
-/// How long everything may take to come to its end once faults stop: the bound of liveness.
+/// Liveness limit: the time within which everything must complete once faults stop.
 pub const QUIET_MAX: Duration = Duration::from_secs(600);
-/// How long the country may take to be ready when nothing is wrong.
+/// Timeout for all provinces to become ready at the start.
 const READY_MAX: Duration = Duration::from_secs(60);
 /// Stands in place of a clause when the simulator has failed, not the product.
 const SIMULATOR: &str = "the simulator";
@@ -35,24 +35,24 @@ const SIMULATOR: &str = "the simulator";
 pub struct RunPlan {
     /// The scenario.
     pub scenario: Scenario,
-    /// Everything by chance comes from it.
+    /// Seed of all randomness.
     pub seed: u64,
-    /// Keep what a report needs: operations, stories, every line.
+    /// Whether to record the data for a report: operations, order traces and the event log.
     pub recorded: bool,
-    /// Print what happens as it happens.
+    /// Whether to print events as they occur.
     pub echo: bool,
 }
 
-/// Runs a plan to its end, on a runtime of its own.
+/// Runs a plan to completion on a new runtime.
 ///
 /// # Panics
-/// When the machine can not make a runtime.
+/// If the runtime cannot be created.
 #[must_use]
 pub fn run(plan: &RunPlan) -> Record {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
     let runtime = runtime.expect("a runtime without sockets");
     let record = runtime.block_on(play(plan));
-    // Tasks that still wait for something would be polled no more.
+    // Pending tasks will never be polled again.
     runtime.shutdown_background();
     record
 }
@@ -74,7 +74,6 @@ async fn play(plan: &RunPlan) -> Record {
     let country_plan = CountryPlan {
         provinces: plan.scenario.provinces(),
         replicas: plan.scenario.topology.replicas,
-        // A program of before can not open an account there.
         upp_accounts: plan.scenario.upp_accounts().collect(),
         upgraded,
         hot_ms: plan.scenario.topology.hot_ms,
@@ -89,15 +88,15 @@ async fn play(plan: &RunPlan) -> Record {
     let set = play.set_scene(&plan.scenario).await;
     match set {
         Ok(scene) => faults = Some(play.live(plan, scene, strikes).await),
-        // That says nothing about faults, but a country that can not even begin is no pass.
+        // No fault has been injected yet, but a failed setup must not count as a pass.
         Err(why) => play.country.oracles().object("the scene can be set", "product §2, §3", why),
     }
     play.record(plan, faults.as_ref())
 }
 
 impl Play {
-    /// Starts all machines, waits until provinces have leaders and a number plan, sets out goods and
-    /// lets people move in.
+    /// Starts all machines, waits until each province has a leader and a number plan, and creates products and
+    /// subscribers.
     async fn set_scene(&mut self, scenario: &Scenario) -> Result<Arc<Scene>, String> {
         let mut starting = tokio::task::JoinSet::new();
         for name in self.country.names() {
@@ -148,7 +147,7 @@ impl Play {
         })
     }
 
-    /// Lets people live and faults strike, heals, and waits until it is quiet.
+    /// Runs the workload while injecting faults, then heals and waits until idle.
     async fn live(&mut self, plan: &RunPlan, scene: Arc<Scene>, strikes: Vec<Strike>) -> Faults {
         let clock = self.country.clock().clone();
         let workload = &plan.scenario.workload;
@@ -235,8 +234,7 @@ impl Play {
         }
     }
 
-    /// What happens whether anybody strikes or not: processes that died are started again, and it is
-    /// noted who leads.
+    /// Restarts dead processes and records leader changes.
     fn look(&mut self) {
         self.supervisor.look();
         for province in &self.country.plan().provinces {
@@ -325,7 +323,7 @@ fn verdict(violations: &[Violation]) -> Verdict {
     }
 }
 
-/// The province that a strike upgrades: its machines begin with the program before.
+/// Returns the province that a fault upgrades, if it is a rolling upgrade.
 fn upgraded(strike: &Strike) -> Option<ProvinceId> {
     match (strike.kind, &strike.target) {
         (FaultKind::RollingUpgrade, Target::Province(province)) => Some(*province),
@@ -333,7 +331,7 @@ fn upgraded(strike: &Strike) -> Option<ProvinceId> {
     }
 }
 
-/// What is on sale in a province and who lives there.
+/// Creates the products and subscribers of a province.
 async fn set_province(
     session: &ApiSession,
     province: ProvinceId,
@@ -358,7 +356,7 @@ async fn set_province(
         scene.goods.push(set_out(session, province, name, scope, Application::Lottery).await?);
     }
     let scopes: &[&'static str] = if province.is_national() { &["national"] } else { &["local", "roaming"] };
-    // Where nobody wants them there are none, so that a country without is as it was.
+    // Products exist only for flows with a weight, so that other scenarios are unaffected.
     for scope in scopes.iter().filter(|_| habits.share(Flow::Cards) > 0) {
         let goods = set_out(session, province, &format!("accepts-cards-{scope}"), scope, Application::CardSale).await?;
         first_batch(session, &goods).await?;

@@ -1,5 +1,4 @@
-//! `mpss-chaos` as a tester types it: a mistake is named with its option and is no pass. What it does
-//! to real processes is in `tests/tests/system/chaos.rs`.
+//! The command line of `mpss-chaos`. Its effect on real processes is tested in `tests/tests/system/chaos.rs`.
 
 #![allow(clippy::expect_used, reason = "a test")]
 
@@ -10,8 +9,8 @@ fn chaos(arguments: &[&str]) -> Output {
 }
 
 #[test]
-fn a_mistake_is_named_and_is_no_pass() {
-    // Any program does: none of these comes as far as to start it.
+fn invalid_option_is_named_and_exits_2() {
+    // Any binary will do, because none of these cases starts it.
     for (arguments, named) in [
         (&["--mpss", "/nowhere/mpss"][..], "--mpss /nowhere/mpss"),
         (&["--mpss", "/bin/sh", "--faults", "kill,quake"], "--faults: \"quake\" is none of kill, stop, cut"),
@@ -29,9 +28,9 @@ fn a_mistake_is_named_and_is_no_pass() {
 }
 
 #[test]
-fn the_help_names_every_fault_and_exit_code() {
+fn help_lists_all_faults_and_exit_codes() {
     let output = chaos(&["--help"]);
-    // Lines are broken as wide as the terminal is.
+    // The help text is wrapped to the terminal's width.
     let told = String::from_utf8_lossy(&output.stdout).split_whitespace().collect::<Vec<_>>().join(" ");
     for words in ["kill", "stop", "cut", "delay", "disk-full", "sync-error", "Exit code 0", "--mpss", "--json"] {
         assert!(told.contains(words), "{words}: {told}");

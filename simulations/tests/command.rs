@@ -1,23 +1,23 @@
-//! The command as a tester runs it: seeds pass, reports are written, mistakes are named.
+//! The command line of `mpss-sim`: runs, reports and errors.
 
 #![allow(clippy::expect_used, reason = "a test")]
 
 use crate::simulator::{count, passes, simulate};
 
 #[test]
-fn a_calm_country_loses_nothing_and_forgets_nothing() {
+fn run_without_faults_completes_every_request() {
     let report = passes(&["run", "calm", "--seed", "1", "--seconds", "20"]);
     assert_eq!(count(&report, "crashes"), 0, "{report}");
     assert!(count(&report, "local") > 50 && count(&report, "roaming") > 5, "{report}");
     assert_eq!(count(&report, "outcomes nobody was told"), 0, "{report}");
     assert_eq!(count(&report, "texts that came again"), 0, "{report}");
     assert_eq!(count(&report, "SMS duplicated over SMPP"), 0, "{report}");
-    // A command that the reference does not know would end its reading without a word.
+    // A command that the model does not implement would stop it early.
     assert_eq!(count(&report, "provinces replayed to the end"), 4, "{report}");
 }
 
 #[test]
-fn a_run_is_recorded_drawn_and_explained() {
+fn run_writes_record_and_report() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = |name: &str| folder.path().join(name).display().to_string();
     let (record, page) = (file("run.json"), file("run.html"));
@@ -58,7 +58,7 @@ fn sweep_without_required_coverage_exits_2() {
 }
 
 #[test]
-fn a_scenario_of_its_own_is_read_from_a_file() {
+fn scenario_is_read_from_a_file() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("mine.toml").display().to_string();
     std::fs::write(&file, "name = \"mine\"\n[topology]\nprovinces = [\"31\"]\n[workload]\nseconds = 5\n")
@@ -72,7 +72,7 @@ fn a_scenario_of_its_own_is_read_from_a_file() {
 }
 
 #[test]
-fn what_there_is_to_choose_from_is_listed() {
+fn scenarios_faults_and_properties_are_listed() {
     assert!(passes(&["scenarios"]).contains("roaming-partition"));
     assert!(passes(&["scenarios", "roaming-partition"]).contains("province_cut"));
     assert!(passes(&["scenarios", "goods"]).contains("tickets = 420"));
@@ -94,7 +94,7 @@ fn what_there_is_to_choose_from_is_listed() {
 }
 
 #[test]
-fn a_mistake_is_named_and_is_no_pass() {
+fn invalid_option_is_named_and_exits_2() {
     for (arguments, named) in [
         (vec!["run", "--provinces", "11,xx"], "topology.provinces[1]"),
         (vec!["run", "--provinces", "11,11"], "topology.provinces[1]: 11 is there twice"),
@@ -114,7 +114,7 @@ fn a_mistake_is_named_and_is_no_pass() {
 }
 
 #[test]
-fn steps_expect_and_name_the_line_that_is_not_as_expected() {
+fn failed_step_names_its_line() {
     let report = passes(&["run", "first-steps"]);
     assert_eq!(count(&report, "steps as expected"), 31, "{report}");
     let folder = tempfile::tempdir().expect("a folder");

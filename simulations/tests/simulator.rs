@@ -14,7 +14,7 @@ pub(crate) fn passes(arguments: &[&str]) -> String {
     text
 }
 
-/// How often something happened, by the words of a report: `crashes 3`.
+/// Reads a counter, such as `crashes 3`, from a report.
 pub(crate) fn count(report: &str, of: &str) -> u64 {
     let found = report.split([',', '\n']).map(str::trim).find_map(|part| {
         let (name, times) = part.rsplit_once(' ')?;

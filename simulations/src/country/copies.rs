@@ -1,4 +1,4 @@
-//! Disks that are exchanged and copied, and machines that run on a copy.
+//! Replacing and cloning disks, and machines that run on a clone.
 
 use std::sync::Arc;
 
@@ -6,7 +6,7 @@ use mpss_runtime::memory::{Crash, Device};
 
 use super::{Country, Machine, Process};
 
-/// End of the name of a machine that has a copy of another one's disk.
+/// Name suffix of a machine that has a clone of another machine's disk.
 const COPY: &str = "-copy";
 
 pub(super) fn is_copy(name: &str) -> bool {
@@ -14,7 +14,7 @@ pub(super) fn is_copy(name: &str) -> bool {
 }
 
 impl Country {
-    /// Gives a machine whose process is off another disk.
+    /// Replaces the disk of a stopped machine.
     pub fn change_disk(&self, name: &str, device: Device) {
         let mut machines = self.parts.machines.lock();
         let machine = machines.get_mut(name).expect("a machine of this country");
@@ -22,7 +22,7 @@ impl Country {
         self.equip(name, machine);
     }
 
-    /// One more machine, which has a copy of this one's disk; gives its name. Its process is off.
+    /// Adds a stopped machine with a clone of this machine's disk, and returns its name.
     #[must_use]
     pub fn copy_of(&self, name: &str) -> String {
         let mut machines = self.parts.machines.lock();
@@ -45,7 +45,7 @@ impl Country {
         copy
     }
 
-    /// A copy is gone.
+    /// Crashes and removes a cloned machine.
     pub fn end_copy(&self, copy: &str) {
         self.crash(copy, Crash::Lost);
         self.parts.machines.lock().remove(copy);

@@ -1,4 +1,4 @@
-//! Durable state of each machine's disk, followed write by write: what its promises are held against.
+//! Tracks the durable state of each disk, write by write, for checking Raft acknowledgements.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,14 +11,14 @@ use parking_lot::Mutex;
 
 use crate::world::{SeededRandom, SimClock};
 
-/// The folder of a replica's log, and of its snapshots.
+/// Directories of a replica's log and snapshots.
 pub(crate) const LOG: &str = "log";
 pub(crate) const SNAPSHOTS: &str = "snapshots";
 const VOTE: &str = "vote";
-/// The vote is kept twice, this far apart.
+/// Distance between the two copies of the vote, in bytes.
 const VOTE_COPY_BYTES: usize = 4_096;
 
-/// One machine's disk as it is known.
+/// One machine's disk and its durable log.
 #[derive(Default)]
 struct Known {
     device: Device,
@@ -32,7 +32,7 @@ pub(crate) struct Disks {
 }
 
 impl Disks {
-    /// A machine has this disk from now on, or starts again on it: what is on it is read anew.
+    /// Reads a machine's disk from scratch, when it is replaced or the machine restarts.
     pub(crate) fn read(&self, machine: &str, device: &Device) {
         let mut durable = DurableLog::default();
         for name in device.names(LOG) {
@@ -49,7 +49,7 @@ impl Disks {
         self.known.lock().insert(machine.to_owned(), Known { device: device.clone(), durable });
     }
 
-    /// Bytes of a file became durable; gives the log entries among them.
+    /// Records that bytes of a file became durable, and returns the log entries among them.
     pub(crate) fn written(&self, machine: &str, folder: &str, name: &str, bytes: &[u8]) -> Vec<(Place, u64)> {
         if folder != LOG {
             return Vec::new();
@@ -58,7 +58,7 @@ impl Disks {
         known.entry(machine.to_owned()).or_default().durable.written(name, bytes)
     }
 
-    /// What is durable on a machine, and the last entry of its newest snapshot.
+    /// Calls `look` with a machine's durable log and the last entry of its newest snapshot.
     pub(crate) fn look(&self, machine: &str, look: impl FnOnce(&DurableLog, Option<Place>)) {
         let known = self.known.lock();
         if let Some(known) = known.get(machine) {
@@ -69,8 +69,7 @@ impl Disks {
     }
 }
 
-/// A sync takes a millisecond to three, now and then much longer, and longer still while the disk is
-/// slow.
+/// Returns the latency model of a sync: 1 to 3 ms, occasionally much more, plus the delay of a slow disk.
 pub(super) fn pace(clock: &SimClock, random: Arc<SeededRandom>, slow: Arc<Mutex<(u64, u64)>>) -> Pace {
     let clock = clock.clone();
     Arc::new(move || {

@@ -1,5 +1,5 @@
-//! The country: every replica of every province on a machine of its own, started, crashed, held,
-//! replaced and started again with the product's own code.
+//! The simulated deployment: one machine for each replica of each province, which runs the production node and can be
+//! crashed, paused, replaced and restarted.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -32,17 +32,17 @@ const HTTP_SMS_PROVINCE: u8 = 11;
 pub struct CountryPlan {
     /// The provinces; the national platform (`00`) is one of them.
     pub provinces: Vec<ProvinceId>,
-    /// Replicas of each.
+    /// Replicas per province.
     pub replicas: u64,
-    /// Those that begin with a program that decides by the oldest rules alone.
+    /// Provinces that undergo a rolling upgrade.
     pub upgraded: BTreeSet<ProvinceId>,
-    /// Those whose virtual accounts the platform of unified payments keeps.
+    /// Provinces whose virtual accounts the UPP holds.
     pub upp_accounts: BTreeSet<ProvinceId>,
-    /// What is over leaves memory after this time, in milliseconds; 0 for never.
+    /// Time after which completed rows are evicted, in ms; 0 disables eviction.
     pub hot_ms: u64,
-    /// Keep what a report needs.
+    /// Whether to record the data for a report.
     pub recorded: bool,
-    /// Print what happens as it happens.
+    /// Whether to print events as they occur.
     pub echo: bool,
 }
 
@@ -51,51 +51,51 @@ enum Process {
     Off,
     Starting {
         spawner: SimSpawner,
-        /// Ends the start.
+        /// Aborts the start.
         stop: oneshot::Sender<()>,
     },
     On {
         node: Box<Node>,
         spawner: SimSpawner,
     },
-    /// Ends in good order.
+    /// Shutting down cleanly.
     Stopping(SimSpawner),
 }
 
 /// One replica's machine. The disk outlives the process.
 struct Machine {
     province: ProvinceId,
-    /// The replica's number; rises when the machine is replaced.
+    /// The replica id; increases when the machine is replaced.
     number: u64,
-    /// It was there when the province was founded.
+    /// `true` for an initial member of the group.
     founder: bool,
     device: Device,
-    /// The newest rules its program decides by, from its next start on.
+    /// Highest state version of the installed binary, which runs from the next start.
     program: StateVersion,
-    /// What the program decides by that runs now, or ran last.
+    /// Highest state version of the binary that was started last.
     started: StateVersion,
     clock: SimClock,
     process: Process,
     starts: u64,
-    /// Rises with every end of the process.
+    /// Incremented whenever the process exits.
     generation: u64,
     /// Extra latency of each sync, in milliseconds.
     slow_sync_ms: Arc<Mutex<(u64, u64)>>,
 }
 
-/// Why a process did not start.
+/// An error from starting a process.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum NotStarted {
-    /// It was crashed while it started, or runs already.
+    /// The process crashed while starting, or was already running.
     Ended,
-    /// The node says why.
+    /// The node refused to start, for this reason.
     Refused(String),
 }
 
-/// A process that was ended.
+/// The result of crashing a process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Ended {
-    /// It led, as far as it knew.
+    /// `true` if it considered itself the leader.
     pub led: bool,
     /// Bytes that were not synced.
     pub unsynced: u64,
@@ -126,19 +126,19 @@ struct Parts {
     machines: Mutex<BTreeMap<String, Machine>>,
 }
 
-/// `44-1`.
+/// Returns the name of a machine, such as `44-1`.
 #[must_use]
 pub fn name_of(province: ProvinceId, place: u64) -> String {
     format!("{province}-{place}")
 }
 
-/// The province of a machine's name.
+/// Returns the province in a machine's name.
 pub(crate) fn province_of(machine: &str) -> Option<ProvinceId> {
     machine.split('-').next()?.parse().ok()
 }
 
 impl Country {
-    /// A country whose machines are off. To be made inside the run's runtime.
+    /// Creates a country whose machines are stopped. Must be called inside the run's runtime.
     #[must_use]
     pub(crate) fn new(plan: CountryPlan, random: Arc<SeededRandom>, properties: PropertyFactory) -> Self {
         let clock = SimClock::new();
@@ -195,7 +195,7 @@ impl Country {
         country
     }
 
-    /// Gives a machine's disk its pace and its onlooker.
+    /// Installs the latency model and the write observer on a machine's disk.
     fn equip(&self, name: &str, machine: &Machine) {
         let random = self.random().named(&format!("disk {name} {}", machine.number));
         if self.plan().hot_ms > 0 || self.plan().replicas == 1 {
@@ -213,25 +213,25 @@ impl Country {
         }));
     }
 
-    /// Its plan.
+    /// Returns the plan.
     #[must_use]
     pub fn plan(&self) -> &CountryPlan {
         &self.parts.plan
     }
 
-    /// Everybody's clock.
+    /// Returns the clock without skew.
     #[must_use]
     pub fn clock(&self) -> &SimClock {
         &self.parts.clock
     }
 
-    /// Business time.
+    /// Returns the business clocks.
     #[must_use]
     pub fn calendar(&self) -> &Calendar {
         &self.parts.calendar
     }
 
-    /// The source of everything by chance.
+    /// Returns the run's source of randomness.
     #[must_use]
     pub fn random(&self) -> &Arc<SeededRandom> {
         &self.parts.random
@@ -249,7 +249,7 @@ impl Country {
         &self.parts.sps
     }
 
-    /// The SMS centre.
+    /// The SMSC.
     #[must_use]
     pub fn smsc(&self) -> &Arc<SimSmsc> {
         &self.parts.smsc
@@ -285,7 +285,7 @@ impl Country {
         &self.parts.exchanges
     }
 
-    /// All machines' names, but for copies.
+    /// Returns the names of all machines except clones.
     #[must_use]
     pub fn names(&self) -> Vec<String> {
         self.parts.machines.lock().keys().filter(|name| !copies::is_copy(name)).cloned().collect()
@@ -297,19 +297,19 @@ impl Country {
         (1..=self.plan().replicas).map(|place| name_of(province, place)).collect()
     }
 
-    /// True while the machine's process runs.
+    /// Returns `true` if the machine's process is running.
     #[must_use]
     pub fn runs(&self, name: &str) -> bool {
         matches!(self.parts.machines.lock()[name].process, Process::On { .. })
     }
 
-    /// True when the machine's process neither runs nor starts nor ends.
+    /// Returns `true` if the machine's process is neither running, starting nor stopping.
     #[must_use]
     pub fn is_off(&self, name: &str) -> bool {
         matches!(self.parts.machines.lock()[name].process, Process::Off)
     }
 
-    /// What the node on a machine works with, while it runs.
+    /// Returns the context of the node on a machine, if it is running.
     #[must_use]
     pub fn context(&self, name: &str) -> Option<Context> {
         match &self.parts.machines.lock()[name].process {
@@ -336,12 +336,13 @@ impl Country {
         self.parts.machines.lock()[name].number
     }
 
-    /// Every sync on a machine takes this much longer, shortest and longest, in milliseconds.
+    /// Sets the minimum and maximum extra latency of each sync on a machine, in ms.
     pub fn slow_disk(&self, name: &str, ms: (u64, u64)) {
         *self.parts.machines.lock()[name].slow_sync_ms.lock() = ms;
     }
 
-    /// Reads the state of one replica; `None` while it does not run. A country at rest is judged with its cold rows.
+    /// Reads the state of one replica, or returns `None` if it is not running. During the final check, the state
+    /// includes evicted rows.
     pub fn read<R>(&self, name: &str, look: impl FnOnce(&State) -> R) -> Option<R> {
         let context = self.context(name)?;
         Some(match self.oracles().judged_twin(context.province) {
@@ -350,7 +351,7 @@ impl Country {
         })
     }
 
-    /// The machine that leads a province: of those that think so, the one that was elected last.
+    /// Returns the machine that claims to lead a province in the highest term.
     #[must_use]
     pub fn leader(&self, province: ProvinceId) -> Option<String> {
         let term = |name: &String| {
@@ -362,10 +363,10 @@ impl Country {
         leaders.max().map(|(_, name)| name)
     }
 
-    /// The process of a machine stands still, or goes on.
+    /// Pauses or resumes the process of a machine.
     pub fn hold(&self, name: &str, held: bool) {
         let machines = self.parts.machines.lock();
-        // A process that is asked to end while it stands still ends when it goes on.
+        // A paused process that is stopping exits once it is resumed.
         if let Process::On { spawner, .. } | Process::Stopping(spawner) = &machines[name].process {
             let gate = spawner.gate().clone();
             drop(machines);
@@ -373,7 +374,7 @@ impl Country {
         }
     }
 
-    /// True while the process of a machine stands still.
+    /// Returns `true` if the process of a machine is paused.
     #[must_use]
     pub fn is_held(&self, name: &str) -> bool {
         match &self.parts.machines.lock()[name].process {
@@ -385,7 +386,7 @@ impl Country {
     /// Starts the process of a machine.
     ///
     /// # Errors
-    /// See [`NotStarted`].
+    /// Returns an error if the process is not stopped, crashes while starting, or refuses to start.
     pub async fn start(&self, name: &str) -> Result<(), NotStarted> {
         let (settings, seams, outside, spawner, stopped) = {
             let mut machines = self.parts.machines.lock();
@@ -451,8 +452,8 @@ impl Country {
         self.parts.machines.lock().get_mut(name).expect("a machine of this country").process = process;
     }
 
-    /// Ends the process of a machine in the middle of whatever it does. Bytes that were not synced are
-    /// lost, kept or torn. Nothing when there is no process.
+    /// Crashes the process of a machine; `crash` decides whether unsynced bytes are lost, kept or torn. Returns `None`
+    /// if there is no process.
     pub fn crash(&self, name: &str, crash: Crash) -> Option<Ended> {
         let led = province_of(name).and_then(|province| self.leader(province)).as_deref() == Some(name);
         let (process, device, generation) = {
@@ -469,7 +470,7 @@ impl Country {
         match process {
             Process::Off => {}
             Process::Starting { spawner, stop } => {
-                // Whoever started it hears that it was ended.
+                // Makes the pending `start` return.
                 let _ = stop.send(());
                 spawner.kill();
             }
@@ -484,8 +485,7 @@ impl Country {
         Some(Ended { led, unsynced, generation })
     }
 
-    /// Stops the process of a machine in good order; false when it did not run, or was crashed
-    /// meanwhile.
+    /// Shuts the process of a machine down cleanly. Returns `false` if it was not running or crashed meanwhile.
     pub async fn stop(&self, name: &str) -> bool {
         let (node, spawner, generation) = {
             let mut machines = self.parts.machines.lock();
@@ -518,8 +518,7 @@ impl Country {
         true
     }
 
-    /// Puts another machine in the place of one whose process is off: an empty disk, and a replica
-    /// number that was never used. Gives that number.
+    /// Replaces a stopped machine by one with an empty disk and an unused replica id, and returns that id.
     pub fn replace(&self, name: &str) -> u64 {
         let mut machines = self.parts.machines.lock();
         let province = machines[name].province;
@@ -535,18 +534,18 @@ impl Country {
         machine.number
     }
 
-    /// Syncs on a machine take as long as usual.
+    /// Returns `true` if the machine's disk is not slowed down.
     #[must_use]
     pub fn has_usual_disk(&self, name: &str) -> bool {
         *self.parts.machines.lock()[name].slow_sync_ms.lock() == (0, 0)
     }
 
-    /// The program of a machine, from its next start on, decides by the newest rules.
+    /// Installs the newest binary on a machine, for its next start.
     pub fn install_newest_program(&self, name: &str) {
         self.parts.machines.lock().get_mut(name).expect("a machine of this country").program = StateVersion::NEWEST;
     }
 
-    /// The program of a machine decides by the newest rules, or will when it starts next.
+    /// Returns `true` if the machine's installed binary supports its province's target version.
     #[must_use]
     pub fn has_newest_program(&self, name: &str) -> bool {
         let machines = self.parts.machines.lock();
@@ -559,7 +558,7 @@ impl Country {
         if self.plan().upgraded.contains(&province) { StateVersion::TEST } else { StateVersion::CURRENT }
     }
 
-    /// The process of a machine is of an older program than the one that is installed.
+    /// Returns `true` if a machine runs an older binary than the installed one.
     #[must_use]
     pub fn runs_older_program(&self, name: &str) -> bool {
         let machine = &self.parts.machines.lock()[name];
@@ -572,7 +571,7 @@ impl Country {
         self.parts.machines.lock()[name].generation
     }
 
-    /// Why a running node must not go on, when it must not.
+    /// Returns the fatal error of a running node, if it has one.
     #[must_use]
     pub fn fatal(&self, name: &str) -> Option<String> {
         match &self.parts.machines.lock()[name].process {

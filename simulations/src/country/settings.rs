@@ -1,4 +1,4 @@
-//! Settings of each simulated node, as an operator's file would have them.
+//! The configuration file of each simulated node.
 
 use std::fmt::Write as _;
 
@@ -24,7 +24,7 @@ pub(super) fn of(country: &Country, name: &str, machine: &Machine) -> Settings {
     line(format!("node.province = \"{}\"", machine.province));
     line(format!("node.number = {}", machine.number));
     line(format!("node.data_dir = \"/{name}\""));
-    // Small, so that segments are used again and snapshots are taken and sent within a minute.
+    // Small, so that segments are reused and snapshots are sent within a minute.
     line("replication.segment_bytes = 65536".to_owned());
     line("replication.snapshot_log_bytes = 262144".to_owned());
     line("replication.digest_interval_entries = 50".to_owned());

@@ -1,11 +1,10 @@
-//! Durability of acknowledged changes: every acknowledged change is in its province's log, every acknowledged order and
-//! transfer is there, and none that was told to be paid is declined.
+//! Acknowledged changes are durable: each is in its province's log, each acknowledged order and transfer exists, and no
+//! order that was reported as paid is declined.
 
 use mpss_domain::{OrderId, TransferId};
 
 use super::{AtRest, Property};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Acknowledged;
 

@@ -1,4 +1,4 @@
-//! No effect before commit: every text and every notice is of an effect that some replica has applied.
+//! No effect precedes its commit: every SMS and webhook belongs to an effect that some replica has applied.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,6 @@ use mpss_gateways::sp::NoticeKind;
 
 use super::{Property, Seen};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct AfterCommit {
     last: BTreeMap<ProvinceId, EffectId>,

@@ -1,4 +1,4 @@
-//! Replica consistency: replicas of a province that stand at one log position have one state, at every position.
+//! Replica consistency: replicas of a province have the same state at every log index.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,6 @@ use mpss_domain::ProvinceId;
 
 use super::{AtRest, Property, Seen};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Agreement {
     digests: BTreeMap<(ProvinceId, u64), (u64, u128)>,
@@ -35,7 +34,7 @@ impl Property for Agreement {
                 )]
             }
             Seen::Installed { machine, province, state } => {
-                // A blank entry behind the last command changes nothing, so the position may be unknown.
+                // A blank entry after the last command is not observed, so the index may be unknown.
                 let before = self.digests.range((*province, 0)..=(*province, state.index())).next_back();
                 match before {
                     Some(((_, index), (_, digest))) if *index == state.index() && *digest != state.digest() => {
@@ -53,8 +52,8 @@ impl Property for Agreement {
     }
 }
 
-/// True when every replica runs and has applied what the others of its province have. What they hold is compared
-/// once, at rest: that takes a look at every row.
+/// Returns `true` if all replicas run and have the same index and digest as their peers. Their contents are compared
+/// only at the end, because that reads every row.
 pub(super) fn are_level(country: &crate::country::Country) -> bool {
     country.plan().provinces.iter().all(|province| {
         let at = |name: &String| country.read(name, |state| (state.index(), state.digest()));
@@ -64,7 +63,7 @@ pub(super) fn are_level(country: &crate::country::Country) -> bool {
     })
 }
 
-/// Replicas that are missing, behind or different.
+/// Describes the replicas that are down, lagging or divergent.
 fn apart(country: &crate::country::Country) -> Vec<String> {
     let mut wrong = Vec::new();
     for province in &country.plan().provinces {

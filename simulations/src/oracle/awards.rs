@@ -1,5 +1,5 @@
-//! Awards: when it is quiet, each award that stands has reached the winner's home exactly once, nothing
-//! else has, and every bet is either awarded or undone.
+//! At the end of the run, each valid award has been credited in the winner's home province exactly once, no other award
+//! has, and no bet is both awarded and reversed.
 
 use std::collections::BTreeMap;
 
@@ -8,11 +8,10 @@ use mpss_domain::{AwardId, Money, Msisdn, OrderId, OrderStatus, State};
 
 use super::{AtRest, Property};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Awards;
 
-/// What a serving province says it gave, and a home province says it took.
+/// Winner and amount of each award, according to either the serving or the home provinces.
 type Given = BTreeMap<AwardId, (Msisdn, Money)>;
 
 fn given(state: &State, wrong: &mut Vec<String>) -> Given {

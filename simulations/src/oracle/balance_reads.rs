@@ -1,7 +1,6 @@
-//! Balance reads are linearizable. Every change and every read names its position in the province's
-//! log, so the recorded history is checked in one pass: a read shows nothing older than what was
-//! acknowledged before it was sent, one reader never goes back, and what is shown is the balance that
-//! the account had at that very position.
+//! Balance reads are linearizable. Every change and read reports its log index, so the history is checked in one pass:
+//! a read reflects everything that was acknowledged before it was sent, a reader never goes back in time, and the
+//! balance is the account's balance at that index.
 
 use std::collections::BTreeMap;
 
@@ -12,17 +11,16 @@ use mpss_domain::{AccountId, Money, ProvinceId};
 use super::{AtRest, Property, Seen};
 use crate::people::{Ack, Read};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct BalanceReads {
     /// Each account's balance from each entry on.
     balances: BTreeMap<(AccountId, u64), Money>,
 }
 
-/// What is wrong with reads by their positions: each must be at or behind everything that was
-/// acknowledged in its province before it was sent, changes and reads alike.
+/// Describes the reads whose index is older than a change or read that was acknowledged in the same province before
+/// they were sent.
 pub(crate) fn out_of_order(acks: &[Ack], reads: &[Read]) -> Vec<String> {
-    // By the time of the answer: what was known to be there by then.
+    // The highest acknowledged index, by response time.
     let mut known: BTreeMap<ProvinceId, Vec<(u64, u64)>> = BTreeMap::new();
     for ack in acks {
         known.entry(ack.province).or_default().push((ack.at_ms, ack.index));
@@ -77,7 +75,7 @@ impl Property for BalanceReads {
         for read in &rest.told.reads {
             let Ok(account) = read.account.parse::<AccountId>() else { continue };
             let then = self.balances.range((account, 0)..=(account, read.index)).next_back();
-            // Of an account at the UPP nothing is known here, and nothing shown.
+            // The balance of an account at the UPP is neither stored nor shown here.
             let elsewhere = account.province().is_some_and(|home| rest.country.plan().upp_accounts.contains(&home));
             let then = then.map_or(Money::ZERO, |(_, balance)| *balance);
             let then = if elsewhere { String::new() } else { then.to_string() };
@@ -110,15 +108,15 @@ mod tests {
     }
 
     #[test]
-    fn a_read_behind_an_acknowledged_change_is_seen() {
+    fn read_older_than_acknowledged_change_is_detected() {
         assert!(out_of_order(&[ack(10, 7)], &[read(11, 20, 7)]).is_empty());
         assert_eq!(out_of_order(&[ack(10, 7)], &[read(11, 20, 6)]).len(), 1);
-        // Sent before the change was acknowledged, so either answer is right.
+        // The read was sent before the change was acknowledged, so either index is valid.
         assert!(out_of_order(&[ack(10, 7)], &[read(9, 20, 6)]).is_empty());
     }
 
     #[test]
-    fn a_read_behind_another_read_is_seen() {
+    fn read_older_than_earlier_read_is_detected() {
         assert_eq!(out_of_order(&[], &[read(0, 5, 9), read(6, 8, 8)]).len(), 1);
         assert!(out_of_order(&[], &[read(0, 5, 9), read(4, 8, 8)]).is_empty());
     }

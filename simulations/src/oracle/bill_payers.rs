@@ -1,5 +1,5 @@
-//! A bill goes without the password only for a customer whose bill the same subscriber has paid with the password in
-//! force, and only up to what may go without.
+//! A bill is paid without a password only within the password-free limit, and only if the subscriber has paid a bill of
+//! the same customer with the current password.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,16 +19,15 @@ struct Paying {
     password: Option<u32>,
 }
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct BillPayers {
-    /// When a subscriber of a province last paid for a customer with the password, and with which.
+    /// Time and password version of a subscriber's last password-authorised payment for a customer.
     known: BTreeMap<(ProvinceId, Msisdn, BillCustomer), (LogTime, u32)>,
-    /// Payments that were asked for: asked for again, they are only answered again.
+    /// Payments that have been requested. A repeated request only replays the response.
     asked: BTreeSet<PaymentId>,
 }
 
-/// A bill that is paid at `home`, or asked of the system that holds the money.
+/// Returns the payer if the command pays a bill at `home` or requests its payment from an external system.
 fn paying(home: ProvinceId, command: &Command, outcome: &Outcome) -> Option<Paying> {
     match (&command.verb, outcome) {
         (Verb::PlaceOrder(purchase), Outcome::Order(_)) if purchase.home == home => {
@@ -79,7 +78,7 @@ impl Property for BillPayers {
         let Seen::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
         let (mut wrong, now) = (Vec::new(), entry.state.now());
         let commands = entry.batch.commands.iter();
-        // The same entry may have changed it, before or behind the payment.
+        // The same entry may have changed the password, before or after the payment.
         let changed = commands.clone().any(|command| matches!(command.verb, Verb::ChangeAccount(_)));
         for (command, reply) in commands.zip(entry.replies).filter(|(_, reply)| !reply.replayed) {
             let Some(paying) = paying(*province, command, &reply.outcome) else { continue };

@@ -1,5 +1,5 @@
-//! A bill is paid once: no two orders that stand have the same one, each is of the amount that is due, and
-//! when it is quiet its SP has been told so.
+//! A bill is paid once: no two active orders have the same bill, each order is for the amount due, and at the end of
+//! the run its SP has been notified.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,11 +15,10 @@ use super::{AtRest, Property, Seen};
 
 type Whose = (ProvinceId, SpId, BillNumber);
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Bills {
     of_order: BTreeMap<OrderId, Whose>,
-    /// Orders that stand, by their bill.
+    /// Active orders by bill.
     standing: BTreeMap<Whose, BTreeSet<OrderId>>,
 }
 
@@ -56,7 +55,7 @@ impl Property for Bills {
         for record in entry.journal {
             let JournalBody::OrderMoved { order, event } = record.body else { continue };
             let Some(whose) = self.of_order.get(&order) else { continue };
-            // A bill goes back whole.
+            // A bill is refunded in full or not at all.
             if matches!(event, OrderEvent::Declined(_) | OrderEvent::Reversed | OrderEvent::Refunded(..))
                 && let Some(standing) = self.standing.get_mut(whose)
             {
@@ -83,7 +82,7 @@ impl Property for Bills {
                 paid.collect::<Vec<_>>()
             };
             for (order, sp, bill) in country.read(&leader, of_bills).unwrap_or_default() {
-                // Before a province knew bills, what is for bills was sold like anything else.
+                // An order without a bill is an ordinary purchase.
                 let Some(bill) = bill else { continue };
                 let payer = country.sps().model.bill_paid_by(&sp.to_string(), &bill.number.to_string());
                 if payer.as_ref() != Some(&order.to_string()) {

@@ -1,5 +1,5 @@
-//! A card has one buyer: it is with at most one order, nobody but the buyer of that order is shown it, and
-//! what was shown is shown the same for ever, with the PIN that its SP printed on it.
+//! A PIN card belongs to at most one order and is revealed only to that order's buyer, always identically and with the
+//! PIN that its SP supplied.
 
 use std::collections::BTreeMap;
 
@@ -10,10 +10,9 @@ use mpss_domain::{OrderId, ProductId, State};
 use super::{AtRest, Property, Seen};
 use crate::people::{Reveal, pin_of};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct CardBuyers {
-    /// Cards that were shown, and with which order.
+    /// The order of each revealed card.
     shown: BTreeMap<(ProductId, CardNumber), OrderId>,
 }
 
@@ -24,7 +23,7 @@ fn order_of(card: &PinCard) -> Option<OrderId> {
     }
 }
 
-/// What is wrong with the cards of an order: each must say that it is with it, and with no other.
+/// Checks that each card of an order refers back to that order.
 fn with_another(state: &State, order: OrderId) -> Option<String> {
     let cards = state.cards_of(order)?;
     let other = cards.into_iter().find(|card| order_of(card) != Some(order))?;
@@ -46,7 +45,7 @@ impl CardBuyers {
     }
 }
 
-/// What is wrong with what people were shown, by itself: the same cards for ever, and no card twice.
+/// Checks that an order always reveals the same cards, and that no card is revealed for two orders.
 fn shown_otherwise(reveals: &[Reveal]) -> Vec<String> {
     let mut wrong = Vec::new();
     let mut first: BTreeMap<&str, &Reveal> = BTreeMap::new();
@@ -134,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn cards_that_change_or_go_to_two_orders_are_seen() {
+    fn changed_or_shared_cards_are_detected() {
         assert!(shown_otherwise(&[reveal("O1", "1"), reveal("O1", "1"), reveal("O2", "2")]).is_empty());
         assert_eq!(shown_otherwise(&[reveal("O1", "1"), reveal("O1", "2")]).len(), 1, "another card");
         assert_eq!(shown_otherwise(&[reveal("O1", "1"), reveal("O2", "1")]).len(), 1, "one card, two orders");

@@ -1,11 +1,10 @@
-//! Clearing nets to zero: for each pair of provinces, what one says it owes is what the other says it is owed: by
-//! trade alone, and with the positions that were posted (decision 0500).
+//! Clearing nets to zero: each pair of provinces agrees on its mutual debt, both for trade alone and including the
+//! posted positions (decision 0500).
 
 use mpss_domain::{LedgerAccount, ProvinceId, State};
 
 use super::{AtRest, Property};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Clearing;
 

@@ -1,6 +1,6 @@
-//! Cold rows change nothing: a twin of each province reads the same log and keeps every row in memory. It has to give the same
-//! answers and the same journal, and in the end every replica has to have its rows, in memory or on its own disk. All other
-//! properties look at the twin, so they hold of what has left as well.
+//! Eviction changes no result. A shadow state of each province applies the same log and keeps every row in memory. It
+//! must produce the same replies and journal, and at the end every replica must have its rows in memory or on disk. All
+//! other properties read the shadow, so they also cover evicted rows.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,14 +17,14 @@ use crate::tally::Tally;
 
 pub(super) const SAME_ANSWERS: (&str, &str) = ("cold rows change no answer", "product §4: identity; decision 0113");
 
-/// The twins of all provinces, in a country whose rows leave memory. Cheap to clone.
+/// The shadow states of all provinces. Cheap to clone.
 #[derive(Clone)]
 pub(crate) struct Twins {
     states: Arc<Mutex<BTreeMap<ProvinceId, State>>>,
     tally: Tally,
 }
 
-/// An entry as a twin has applied it.
+/// An entry as applied by a shadow state.
 pub(super) struct Followed {
     pub(super) batch: Batch,
     pub(super) applied: Applied,
@@ -41,8 +41,8 @@ impl Twins {
         self.states.lock().get(&province).cloned()
     }
 
-    /// Applies the next entry of a province, without what only moves rows and what was sent back for rows. The state is
-    /// lent: [`Self::take_back`].
+    /// Applies the next entry of a province, omitting cold-row commands and commands that returned `NotInMemory`. The
+    /// caller must return the state with [`Self::take_back`].
     pub(super) fn follow(&self, province: ProvinceId, entry: &AppliedEntry<'_>) -> Followed {
         self.count(entry);
         let decided = entry.batch.commands.iter().zip(entry.replies).filter(|(command, reply)| {
@@ -95,7 +95,7 @@ impl Twins {
     }
 }
 
-/// The running digest, which a day's cut names, covers what leaves.
+/// Compares two records, ignoring the running digest in a day cut, which also covers evictions.
 fn is_same((cold, warm): (&JournalRecord, &JournalRecord)) -> bool {
     match (&cold.body, &warm.body) {
         (JournalBody::DayCut(cold), JournalBody::DayCut(warm)) => (cold.day, cold.cdrs) == (warm.day, warm.cdrs),
@@ -103,7 +103,7 @@ fn is_same((cold, warm): (&JournalRecord, &JournalRecord)) -> bool {
     }
 }
 
-/// True when every replica's journal has all that it has applied.
+/// Returns `true` if every replica's journal store contains all entries that the replica has applied.
 pub(super) fn are_on_disk(country: &Country) -> bool {
     let is_whole = |name: &String| {
         country.context(name).is_some_and(|node| node.replica.history().is_whole(0, node.replica.read(State::index)))
@@ -111,7 +111,6 @@ pub(super) fn are_on_disk(country: &Country) -> bool {
     country.plan().hot_ms == 0 || country.names().iter().all(is_whole)
 }
 
-/// See the module.
 pub(super) struct RowsAreKept(pub(super) Twins);
 
 impl Property for RowsAreKept {

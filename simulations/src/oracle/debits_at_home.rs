@@ -1,5 +1,5 @@
-//! A subscriber is debited in the home province only, by the number plan that the debit names or the
-//! newer one that the province knows; and nobody who is another operator's subscriber is.
+//! A subscriber is debited only in the home province, according to the number plan of the debit or a newer one.
+//! Subscribers of other operators are never debited.
 
 use mpss_domain::command;
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,23 +10,22 @@ use mpss_domain::{LogTime, Msisdn, NumberPlan, Operator, OrderId, Outcome, Provi
 
 use super::{Property, Seen};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct DebitsAtHome {
     plans: BTreeMap<u64, Arc<NumberPlan>>,
-    /// The epoch in force in each province.
+    /// The active epoch of each province.
     epochs: BTreeMap<ProvinceId, u64>,
-    /// The plan of each province after the entry before.
+    /// The plan of each province after the previous entry.
     before: BTreeMap<ProvinceId, Arc<NumberPlan>>,
 }
 
-/// The number belongs to another operator by a plan.
+/// Returns `true` if the number belongs to another operator under `plan`.
 fn is_foreign(plan: &NumberPlan, msisdn: Msisdn, now: LogTime) -> bool {
     let ported = plan.ported.get(&msisdn).filter(|ported| ported.from <= now);
     ported.is_some_and(|ported| ported.operator != Operator::ChinaTelecom)
 }
 
-/// Home by a plan: the range that holds the first seven digits.
+/// Returns the province of the range that contains the number's first seven digits.
 fn home_in(plan: &NumberPlan, msisdn: Msisdn) -> Option<ProvinceId> {
     let prefix = u32::try_from(msisdn.number() / 10_000).ok()?;
     let (mut low, mut high) = (0, plan.ranges.len());
@@ -80,9 +79,9 @@ impl Property for DebitsAtHome {
             }
         }
         let mut wrong = Vec::new();
-        // What has debited is looked at once: asked for again, behind a new plan in the same entry, it only tells its answer.
+        // Each debit is checked once. A repeated request after a new plan in the same entry only replays its response.
         for (command, reply) in entry.batch.commands.iter().zip(entry.replies) {
-            // An answer that is given again says nothing of what is in force now.
+            // A replayed response says nothing about the active plan.
             if reply.replayed {
                 continue;
             }
@@ -109,7 +108,7 @@ impl Property for DebitsAtHome {
             };
             let Some((msisdn, epoch)) = debit else { continue };
             wrong.extend(self.check(province, msisdn, epoch));
-            // The number may have been carried away by the same entry, before or behind the debit.
+            // The same entry may have ported the number, before or after the debit.
             let (after, now) = (entry.state.plan(), entry.state.now());
             let was_foreign = self.before.get(&province).is_none_or(|before| is_foreign(before, msisdn, now));
             if was_foreign && is_foreign(after, msisdn, now) && epoch <= after.epoch {

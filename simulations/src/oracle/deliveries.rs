@@ -1,11 +1,10 @@
-//! An order is delivered only when its SP has said yes, and an SP that said yes to an order that was
-//! given back was told to call it off. Of an order that is delivered from the vault no SP is asked.
+//! An order is delivered only after its SP has accepted it, and an SP that accepted a reversed order has received a
+//! cancellation. Orders delivered from the vault send no webhook.
 
 use mpss_domain::Order;
 
 use super::{AtRest, Property};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Deliveries;
 

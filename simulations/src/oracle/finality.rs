@@ -1,11 +1,10 @@
-//! Liveness: once faults stop, every order and transfer reaches a final state within its bound and the outbox runs dry.
+//! Liveness: once faults stop, every order and transfer reaches a final status in time and the outbox drains.
 
 use mpss_domain::{EffectId, State, TransferStatus};
 
 use super::{AtRest, Property};
 use crate::country::Country;
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Finality;
 
@@ -23,8 +22,8 @@ impl Property for Finality {
     }
 }
 
-/// True when nothing is open. Asked again and again while a country comes to its end, so the question that
-/// says no most often comes first and nothing is written down.
+/// Returns `true` if nothing is pending. This is polled, so it tests the most likely failure first and builds no
+/// messages.
 pub(super) fn is_done(country: &Country) -> bool {
     let done = |state: &State| {
         state.effects_from(EffectId::default()).next().is_none()
@@ -37,7 +36,7 @@ pub(super) fn is_done(country: &Country) -> bool {
         .all(|province| country.leader(*province).is_some_and(|leader| country.read(&leader, done) == Some(true)))
 }
 
-/// Everything that is not at its end.
+/// Describes everything that is still pending.
 pub(crate) fn open(country: &Country) -> Vec<String> {
     let mut open = Vec::new();
     for province in &country.plan().provinces {

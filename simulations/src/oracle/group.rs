@@ -1,9 +1,8 @@
-//! Group membership: a province's group is the machines it has: each with a vote, and nobody else (product §8: replace
-//! a dead node). A replica that is gone and still counts as one of the group is sent everything for ever.
+//! A province's Raft group consists of exactly its machines, all of them voters (product §8: replace a dead node). A
+//! lost replica that remained a member would be sent entries forever.
 
 use super::{AtRest, Property};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Group;
 

@@ -1,5 +1,4 @@
-//! Once a reversal is recorded, even of a payment never seen, that payment never debits, and its order
-//! is never paid.
+//! Once a reversal is recorded, even for an unknown payment, that payment never debits and its order is never paid.
 
 use mpss_domain::command;
 use std::collections::BTreeMap;
@@ -10,7 +9,6 @@ use mpss_domain::{OrderId, Outcome, ProvinceId, Verb};
 
 use super::{Property, Seen};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct LateDebits {
     /// Reversal in the home province: its province and log position.

@@ -1,5 +1,5 @@
-//! No balance goes below zero and no limit is overrun, whatever requests race each other. The use of
-//! each day is counted here anew, from the journal alone.
+//! No balance becomes negative and no limit is exceeded, even under concurrent requests. Daily usage is recomputed from
+//! the journal alone.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,18 +28,17 @@ struct Account {
     used: BTreeMap<BusinessDay, Money>,
 }
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Limits {
     accounts: BTreeMap<AccountId, Account>,
-    /// The day a debit was counted on, and how much; until it is undone.
+    /// Day and amount of each debit that has not been reversed.
     days: BTreeMap<(AccountId, What), (BusinessDay, Money)>,
-    /// Orders that are for bills: these have ceilings of their own.
+    /// Orders that pay bills, which have separate limits.
     bills: BTreeSet<OrderId>,
 }
 
 impl Account {
-    /// The limits that are in force, or the highest since a time when it was decided then.
+    /// Returns the current limits or, if `decided` is given, the highest limits since then.
     fn limits_since(&self, decided: Option<LogTime>) -> Option<(Money, Money)> {
         let Some(decided) = decided else { return self.limits };
         let before = self.limits_before.iter().filter(|(until, _)| *until >= decided).map(|(_, limits)| *limits);
@@ -50,7 +49,7 @@ impl Account {
 }
 
 impl Limits {
-    /// `decided` says when that was: the system that holds the money of an account outside takes it later.
+    /// `decided` is the time of the limit check. For an external account, the debit follows later.
     fn moved(
         &mut self,
         state: &State,
@@ -65,7 +64,7 @@ impl Limits {
             PostingReason::Transfer(transfer) if amount.is_negative() => {
                 self.debited(state, id, (day, decided), What::Transfer(transfer), amount)
             }
-            // What a bank account gives counts like a payment.
+            // A top-up from a bank account counts as a payment.
             PostingReason::TopUp(top_up) if amount.is_negative() => {
                 self.debited(state, id, (day, decided), What::TopUp(top_up), amount)
             }
@@ -83,7 +82,7 @@ impl Limits {
         what: What,
         amount: Money,
     ) -> Option<String> {
-        // It counts for the day on which it was asked for, also when the peer answers after midnight.
+        // A debit counts for the day of its request, even if the provider responds after midnight.
         let day = decided.map_or(day, LogTime::business_day);
         let account = self.accounts.entry(id).or_default();
         let used = account.used.entry(day).or_default();
@@ -98,7 +97,7 @@ impl Limits {
         (used > daily).then(|| format!("{what:?} makes {used} of the day's {daily}"))
     }
 
-    /// A reversal undoes the use of the day it is of, while that day lasts.
+    /// A reversal restores the daily usage only on the day of the debit.
     fn undone(&mut self, id: AccountId, day: BusinessDay, what: What, amount: Money) -> Option<String> {
         if self.days.remove(&(id, what)).is_some_and(|(counted, _)| counted == day) {
             *self.accounts.entry(id).or_default().used.entry(day).or_default() -= amount;
@@ -106,8 +105,8 @@ impl Limits {
         None
     }
 
-    /// The use of a day that was given up and is not back: an account outside has its limit back when a payment is
-    /// given up, and its money when the peer has given it back.
+    /// Returns a day's usage by abandoned payments that are not yet reversed. An external account regains its limit
+    /// when a payment is abandoned, but its money only when the provider confirms.
     fn given_up(&self, state: &State, id: AccountId, day: BusinessDay) -> Money {
         let of_account =
             self.days.range((id, What::Order(OrderId::from_bits(0)))..).take_while(|((of, _), _)| *of == id);
@@ -160,7 +159,7 @@ impl Property for Limits {
                     wrong.extend(moved.map(|what| format!("{machine}: account {id}: {what}")));
                     let account = self.accounts.entry(id).or_default();
                     if entry.state.link(id).is_some() {
-                        // Whoever has its money knows what is left.
+                        // The balance of an external account is unknown.
                         continue;
                     }
                     account.balance += line.amount;

@@ -1,5 +1,4 @@
-//! One place in a province's log has one meaning: an entry with the same index and the same leader
-//! carries the same bytes wherever it is sent or stored.
+//! Entries with the same index and leader have the same payload, wherever they are sent or stored.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +7,6 @@ use mpss_domain::ProvinceId;
 
 use super::{Property, Seen};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct LogIds {
     known: BTreeMap<(ProvinceId, Place), u64>,

@@ -1,13 +1,12 @@
-//! Time in the log is the group's, not one machine's: request ids, deadlines and limits follow it, and it never goes back. So
-//! it is never ahead of real time by more than the clocks that are a little off.
+//! Log time is the group's time, not one machine's. Request ids, deadlines and limits depend on it and it never
+//! decreases, so it must not run ahead of real time by more than the tolerated skew.
 
 use super::{Property, Seen};
 use crate::world::clock::BEGIN_MS;
 
-/// How far ahead a clock of a group may be, and what a group does not look at, in ms.
+/// Maximum injected clock skew plus the skew that a group ignores, in ms.
 const AHEAD_MAX_MS: u64 = 5_000 + 1_000;
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct LogTimes;
 

@@ -1,5 +1,4 @@
-//! No property: it watches for the rare moments that a sweep must have seen, see
-//! [`crate::tally::MUST_BE_SEEN`], and counts what really happened.
+//! Records coverage ([`crate::tally::MUST_BE_SEEN`]) and event counts. It checks nothing.
 
 use mpss_domain::command;
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,17 +10,16 @@ use mpss_domain::{LogTime, OrderId, Outcome, ProvinceId, Refusal, Verb};
 use super::{Property, Seen};
 use crate::tally::Tally;
 
-/// See the module.
 pub(super) struct Milestones {
     tally: Tally,
-    /// The last event of each order, and when it was taken.
+    /// The last event of each order, and the order's creation time.
     orders: BTreeMap<OrderId, (OrderEvent, LogTime)>,
     /// The last entry that each machine has applied.
     applied: BTreeMap<String, u64>,
-    /// The last entry of each province when one of its machines crashed last.
+    /// The last entry of each province at its most recent crash.
     crashed_at: BTreeMap<ProvinceId, u64>,
     last: BTreeMap<ProvinceId, u64>,
-    /// Provinces in which somebody has bought something.
+    /// Provinces that have at least one order.
     open: BTreeSet<ProvinceId>,
     terms: BTreeMap<ProvinceId, u64>,
 }

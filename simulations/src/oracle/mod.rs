@@ -1,5 +1,5 @@
-//! Invariants: checked at every entry, every promise and every message, and when it is quiet again. One file for each
-//! property.
+//! Properties that are checked at every log entry, Raft response and message, and at the end of the run. Each has its
+//! own file.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -64,17 +64,17 @@ mod visibility;
 pub(crate) use registry::all_properties;
 pub use registry::{catalogue, quiet};
 
-/// Lines of history shown with a violation.
+/// Maximum number of event log lines shown with a violation.
 const AROUND_MAX: usize = 60;
 
-/// Something that was seen.
+/// An event that properties can observe.
 #[derive(Debug, Clone, Copy)]
 pub enum Seen<'a> {
-    /// A replica applied an entry. `first` when no replica had applied it before.
+    /// A replica applied an entry.
     Applied {
         /// Time in milliseconds since the start.
         at_ms: u64,
-        /// How far the business time of the province is moved, in milliseconds.
+        /// Offset of the province's business time, in ms.
         moved_ms: u64,
         /// The machine.
         machine: &'a str,
@@ -84,10 +84,10 @@ pub enum Seen<'a> {
         entry: &'a AppliedEntry<'a>,
         /// The replica's running digest after it.
         digest: u128,
-        /// No replica had applied it before.
+        /// `true` if no replica had applied it before.
         first: bool,
     },
-    /// A replica took its state from a snapshot.
+    /// A replica installed a snapshot.
     Installed {
         /// The machine.
         machine: &'a str,
@@ -96,14 +96,14 @@ pub enum Seen<'a> {
         /// The state.
         state: &'a State,
     },
-    /// A replica asks another to append entries.
+    /// A replica sends entries to another.
     Appending {
         /// The province whose log it is.
         province: ProvinceId,
-        /// The entries, with a hash of what they carry.
+        /// The entries, with the hash of each payload.
         entries: &'a [(Place, u64)],
     },
-    /// A machine of a province asks one of another over HTTP, or has heard its answer.
+    /// An HTTP request to a province, or its response.
     OverHttp {
         /// The sender.
         from: &'a str,
@@ -113,17 +113,17 @@ pub enum Seen<'a> {
         path: &'a str,
         /// Body of the request or the response.
         body: &'a Bytes,
-        /// It is the answer.
+        /// `true` for a response.
         answered: bool,
     },
     /// Entries became durable on a machine.
     Durable {
         /// The province whose log it is.
         province: ProvinceId,
-        /// The entries, with a hash of what they carry.
+        /// The entries, with the hash of each payload.
         entries: &'a [(Place, u64)],
     },
-    /// A machine is about to answer another.
+    /// A replica is about to respond to another.
     Answering {
         /// The machine.
         machine: &'a str,
@@ -136,7 +136,7 @@ pub enum Seen<'a> {
         /// The last entry of its newest durable snapshot.
         snapshot: Option<Place>,
     },
-    /// The SMS centre was handed a text.
+    /// The SMSC received an SMS over HTTP.
     Text {
         /// Its id.
         message_id: &'a str,
@@ -148,50 +148,50 @@ pub enum Seen<'a> {
         /// The complete text.
         text: &'a str,
     },
-    /// An SP was told something.
+    /// An SP received a webhook.
     Noticed {
-        /// The notice.
+        /// The webhook.
         notice: &'a Notice,
     },
-    /// The process of a machine ended in the middle of whatever it did.
+    /// A process crashed.
     Crashed {
         /// The machine.
         machine: &'a str,
-        /// It led, as far as it knew.
+        /// `true` if it considered itself the leader.
         led: bool,
         /// Bytes that were not synced.
         unsynced: u64,
     },
-    /// The process of a machine ended in good order.
+    /// A process shut down cleanly.
     Stopped {
         /// The machine.
         machine: &'a str,
     },
 }
 
-/// A country that is quiet, and what people were told in it.
+/// The idle country at the end of a run, with the responses that clients received.
 pub struct AtRest<'a> {
     /// The country.
     pub country: &'a Country,
-    /// Responses that subscribers were given.
+    /// Responses that clients received.
     pub told: &'a Told,
 }
 
-/// One property.
+/// A property that every run must satisfy.
 pub trait Property: Send {
-    /// As a violation names it.
+    /// Returns the name shown with a violation.
     fn name(&self) -> &'static str;
 
-    /// Section of the specification that it comes from.
+    /// Returns the section of the specification that requires the property.
     fn clause(&self) -> &'static str;
 
-    /// Something was seen; gives everything that is wrong with it.
+    /// Observes an event and returns the violations that it reveals.
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
         let _ = seen;
         Vec::new()
     }
 
-    /// The country is quiet; gives everything that is wrong then.
+    /// Returns the violations in the final state.
     fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
         let _ = rest;
         Vec::new()
@@ -208,14 +208,14 @@ struct Inner {
     violations: Vec<Violation>,
 }
 
-/// All properties, watching. Cheap to clone.
+/// The properties of a run and their violations. Cheap to clone.
 #[derive(Clone)]
 pub struct Oracles {
     inner: Arc<Mutex<Inner>>,
     clock: SimClock,
     calendar: Calendar,
     trace: Trace,
-    /// States that keep every row, to compare with; `None` in a scenario in which no row leaves memory.
+    /// Shadow states that keep every row; `None` if eviction is disabled.
     twins: Option<Twins>,
     is_judging: Arc<AtomicBool>,
 }
@@ -235,7 +235,7 @@ impl Monitor {
 }
 
 impl Oracles {
-    /// Properties that have seen nothing yet.
+    /// Creates the properties of a run.
     #[must_use]
     pub(crate) fn new(
         clock: SimClock,
@@ -258,12 +258,12 @@ impl Oracles {
         }
     }
 
-    /// While a country whose rows leave memory is judged: a province's state with all of them.
+    /// Returns a province's shadow state during the final check, if eviction is enabled.
     pub(crate) fn judged_twin(&self, province: ProvinceId) -> Option<State> {
         self.twins.as_ref().filter(|_| self.is_judging.load(Ordering::Relaxed))?.state(province)
     }
 
-    /// Something was seen.
+    /// Passes an event to all properties.
     pub fn see(&self, seen: &Seen<'_>) {
         let mut inner = self.inner.lock();
         let Inner { properties, violations, .. } = &mut *inner;
@@ -317,7 +317,7 @@ impl Oracles {
         });
     }
 
-    /// Tells what becomes of calls to the external systems that hold subscribers' money.
+    /// Logs the status changes of calls on payment rails.
     fn tell_calls(&self, province: ProvinceId, entry: &AppliedEntry<'_>) {
         for record in entry.journal {
             let JournalBody::CallMoved { call, step, phase } = record.body else { continue };
@@ -336,7 +336,7 @@ impl Oracles {
         }
     }
 
-    /// The country is quiet: everything that is checked then.
+    /// Runs the final check of every property.
     pub fn judge(&self, rest: &AtRest<'_>) {
         let mut inner = self.inner.lock();
         let Inner { properties, violations, .. } = &mut *inner;
@@ -347,7 +347,7 @@ impl Oracles {
         }
     }
 
-    /// Something is wrong that no property could see.
+    /// Records a violation that was detected outside the properties.
     pub fn object(&self, property: &str, clause: &str, what: String) {
         let mut inner = self.inner.lock();
         self.note(&mut inner.violations, property, clause, vec![what]);
@@ -367,26 +367,26 @@ impl Oracles {
         }
     }
 
-    /// True when something is wrong.
+    /// Returns `true` if a property has been violated.
     #[must_use]
     pub fn is_violated(&self) -> bool {
         !self.inner.lock().violations.is_empty()
     }
 
-    /// Everything that is wrong.
+    /// Returns all violations.
     #[must_use]
     pub fn violations(&self) -> Vec<Violation> {
         self.inner.lock().violations.clone()
     }
 
-    /// One that looks on while the replica on `machine` applies its log.
+    /// Returns an observer for the entries that the replica on `machine` applies.
     #[must_use]
     pub fn observer(&self, machine: &str, province: ProvinceId) -> Arc<dyn ApplyObserver> {
         Arc::new(MachineWitness { oracles: self.clone(), machine: machine.to_owned(), province })
     }
 }
 
-/// What a violation speaks of, to find the lines about it: ids, numbers, machines.
+/// Returns the ids, numbers and machine names in a violation, for finding related log lines.
 fn names_in(what: &str) -> Vec<String> {
     let words = what.split(|letter: char| !(letter.is_ascii_alphanumeric() || letter == '-'));
     words.filter(|word| word.len() >= 4 && word.bytes().any(|byte| byte.is_ascii_digit())).map(str::to_owned).collect()
@@ -422,7 +422,7 @@ fn executed<'a>(verb: &'a mpss_domain::Verb, state: &State) -> std::borrow::Cow<
     }
 }
 
-/// Listens to replicas, and knows what is durable on their machines.
+/// Reports traffic between replicas to the properties, with each sender's durable log.
 pub(crate) struct Listener {
     pub(crate) oracles: Oracles,
     pub(crate) disks: crate::country::Disks,

@@ -1,7 +1,6 @@
-//! Money is neither made nor lost: every set of postings sums to zero; in each province debits equal
-//! credits, wallets hold what the books say, none is below zero; and over all, what was paid in is in
-//! wallets, owed to SPs, the UPP, winners or the tax office, or on its way between two provinces. That is
-//! trade alone: what settlements and adjustments have moved balances by itself (decision 0500).
+//! Money is conserved. Every set of postings sums to zero. In each province, debits equal credits and wallets are
+//! non-negative and match the ledger. Nationwide, all money paid in is in wallets, owed to SPs, the UPP, winners or the
+//! tax office, or in flight between provinces. Settlements and adjustments balance separately (decision 0500).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,10 +10,9 @@ use mpss_domain::{LedgerAccount, ProvinceId, TransferStatus};
 
 use super::{AtRest, Property, Seen};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Money {
-    /// The accounts of each province that were posted to, but for wallets.
+    /// The accounts of each province that have postings, except wallets.
     accounts: BTreeMap<ProvinceId, BTreeSet<LedgerAccount>>,
 }
 
@@ -87,7 +85,7 @@ impl Property for Money {
                     SpPayable(_) | DueToUpp | PrizePool(_) | AwardsPending | AwardsWaiting | TaxPayable => {
                         owed -= debit
                     }
-                    // What peers outside have taken for us, or are to give back, and what SPs paid in.
+                    // Amounts that providers have collected or must return, and payments from SPs.
                     AgentCash | SettlementAccount | RailHeld(_) | RailClearing(_) | RailReturning(_) | Suspense => {
                         cash += debit
                     }

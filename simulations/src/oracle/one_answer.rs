@@ -1,5 +1,5 @@
-//! Idempotency: the same request id gets the same answer, and with other content it is refused. Both are judged on the
-//! committed log, so no failover, snapshot or restart is left out.
+//! Idempotency: a repeated request id gets the same reply, or a refusal if the content differs. The check reads the
+//! committed log, so it spans failovers, snapshots and restarts.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,6 @@ struct First {
     at: LogTime,
 }
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct OneAnswer {
     known: BTreeMap<(ProvinceId, u128), First>,
@@ -29,7 +28,7 @@ impl OneAnswer {
         reply: &Reply,
     ) -> Option<String> {
         let request = command.request?;
-        // What names an order is kept as long as the order, everything else for the window.
+        // A request on an order is remembered as long as the order, any other for the duplicate window.
         let of_order = matches!(command.verb, Verb::ReverseOrder(_) | Verb::RefundOrder(_) | Verb::RevealCards(_));
         let first = self.known.get(&(province, request.key));
         let first = first.filter(|first| of_order || at.ms_since(first.at) <= window_ms);

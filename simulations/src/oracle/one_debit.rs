@@ -1,4 +1,4 @@
-//! No double debit: an order, and with it its payment id, debits once in the whole country; so does a transfer.
+//! No double debit: each order, payment id and transfer debits at most once nationwide.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,6 @@ use mpss_domain::{OrderId, TransferId};
 
 use super::{Property, Seen};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct OneDebit {
     orders: BTreeMap<OrderId, String>,

@@ -1,4 +1,4 @@
-//! A payment code pays one order, no more than it is good for, and none when its minute is over.
+//! A payment code pays at most one order, up to its amount, and only before it expires.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,6 @@ use mpss_domain::{LogTime, Money, OrderId, Outcome, Verb};
 use super::{Property, Seen};
 use crate::tally::Tally;
 
-/// See the module.
 pub(super) struct PaymentCodes {
     tally: Tally,
     /// Time of issue, and amount.
@@ -60,7 +59,7 @@ impl Property for PaymentCodes {
                 }
                 (Verb::Pay(request), Outcome::Paid(_) | Outcome::PaymentPending(_)) => {
                     let PaymentKind::Code(code) = request.kind else { continue };
-                    // The same payment asked for again is answered again, however late.
+                    // A repeated request for the same payment is replayed, however late.
                     let again = self.paid.get(&code) == Some(&request.order);
                     if again { None } else { self.pays(code, request.order, request.amount, now) }
                 }

@@ -1,11 +1,10 @@
-//! Raft's persistence rule: entries a replica confirms, the vote it gives and the leader it follows are on its disk
-//! before it says so. A crash may come right behind the word.
+//! Raft's persistence rule: a replica's entries, vote and leader are on disk before it acknowledges them, because it
+//! may crash right afterwards.
 
 use mpss_cluster::inspect::{self, Ballot, DurableLog, Place, Promise};
 
 use super::{Property, Seen};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Promises;
 

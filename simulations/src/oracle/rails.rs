@@ -1,6 +1,6 @@
-//! Accounts whose money is outside: when it is quiet, the peers have taken from each subscriber exactly
-//! what the payments say, whatever got lost, came late or twice on the way; nobody was asked more often
-//! than the budget allows; and nothing that was given up came back to life, or was sent past its bound.
+//! External accounts. At the end of the run, providers have debited each subscriber exactly as the payments state,
+//! despite lost, late and duplicated messages. No call was queried beyond its limit, revived after it was abandoned, or
+//! sent after its deadline.
 
 use std::collections::BTreeMap;
 
@@ -16,13 +16,12 @@ use super::accounting::doubts::{in_doubt, past_their_bound};
 use super::{AtRest, Property, Seen};
 use crate::tally::Tally;
 
-/// Questions about one call that a peer may see.
+/// Maximum number of status queries for one call.
 const ASKS_MAX: u32 = 3;
 
-/// See the module.
 pub(super) struct Rails {
     tally: Tally,
-    /// Calls that are at their end, and which.
+    /// Final phase of each finished call.
     ended: BTreeMap<CallId, Phase>,
 }
 
@@ -32,7 +31,7 @@ impl Rails {
     }
 }
 
-/// What a subscriber has lost to payments by an account, and what is set aside for them.
+/// Amounts that a provider has debited and holds for one account.
 #[derive(Default, Clone, Copy, PartialEq, Eq, Debug)]
 struct Taken {
     gone: Money,
@@ -101,7 +100,7 @@ impl Property for Rails {
                     self.tally.count("calls: approved after they were given up");
                 }
             }
-            // Reconciliation looks for a call in the files up to its bound, and in no later one.
+            // Reconciliation searches for a call only in the files up to its deadline.
             let is_past = |row: &Call| row.sent > 1 && record.at > row.bound;
             if phase == Phase::Sent && entry.state.call(call).is_some_and(is_past) {
                 wrong.push(format!("{province}: {call} is sent again past its bound"));
@@ -148,7 +147,8 @@ impl Property for Rails {
                     FundingSource::Card(_) => Purse::Card(msisdn),
                     FundingSource::Upp => Purse::Upp(msisdn),
                 };
-                // Who was at home elsewhere before may have an account there, too, on the same line or card.
+                // A subscriber whose home province has changed may also have an account there, with the same phone bill
+                // or card.
                 let (sum, doubts) = expected.entry(purse).or_default();
                 *doubts += doubt;
                 sum.gone += taken.gone;

@@ -1,5 +1,5 @@
-//! A recharge card is credited once, with what it is worth, and only after the platform has used it; when it
-//! is quiet every card that was used is in somebody's account, and no card is kept for nobody.
+//! A recharge card is credited once, at face value, and only after the recharge platform has redeemed it. At the end of
+//! the run, every redeemed card is credited and none remains reserved.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,6 @@ use super::accounting::doubts::in_doubt;
 use super::{AtRest, Property, Seen};
 use crate::tally::Tally;
 
-/// See the module.
 pub(super) struct Recharges {
     tally: Tally,
     /// Amount credited by each top-up.
@@ -41,7 +40,7 @@ impl Property for Recharges {
             else {
                 continue;
             };
-            // The line of the bank account that it came from.
+            // The statement line of the source bank account.
             if line.amount.is_negative() {
                 continue;
             }

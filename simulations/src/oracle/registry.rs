@@ -10,7 +10,7 @@ use super::{
 use crate::country::Country;
 use crate::tally::Tally;
 
-/// True when nothing is open and all replicas have applied the same.
+/// Returns `true` if nothing is pending and all replicas have converged.
 #[must_use]
 pub fn quiet(country: &Country) -> bool {
     finality::is_done(country)
@@ -21,7 +21,7 @@ pub fn quiet(country: &Country) -> bool {
         && country.smsc().is_idle()
 }
 
-/// Names of all properties and where they come from, for a reader.
+/// Returns the name and source of every property.
 #[must_use]
 pub fn catalogue() -> Vec<(&'static str, &'static str)> {
     let properties = all_properties(&Tally::new(), &Twins::new(Tally::new()));

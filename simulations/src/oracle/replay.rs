@@ -1,8 +1,8 @@
-//! Model check: the committed log, replayed through a naive model of the rules, gives equal answers: every reply, every
-//! posting, and in the end every row. See [`crate::reference`].
+//! Model check: the reference model ([`crate::reference`]) applies the committed log and must produce the same replies,
+//! postings and final rows.
 //!
-//! The model implements only some commands (see [`Reference::knows`]). It stops reading a province's log at the first other
-//! command; the report names that command and counts the entries that were not compared.
+//! The model implements only some commands (see [`Reference::knows`]). It stops reading a province's log at the first
+//! other command; the report names that command and counts the entries that were not compared.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,6 @@ use super::{AtRest, Property, Seen};
 use crate::reference::Reference;
 use crate::tally::Tally;
 
-/// See the module.
 pub(super) struct Replay {
     models: BTreeMap<ProvinceId, Reference>,
     beyond: BTreeSet<ProvinceId>,

@@ -1,5 +1,5 @@
-//! A reversal happens at most once, gives back exactly what was taken, and never after a refund;
-//! refunds together never give back more than was paid.
+//! An order is reversed at most once, for exactly the debited amount, and never after a refund. Refunds never exceed
+//! the payment.
 
 use std::collections::BTreeMap;
 
@@ -16,10 +16,9 @@ struct Payment {
     refunded: Money,
 }
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Reversals {
-    /// As the wallets of all provinces were told.
+    /// Payments according to the wallet postings of all provinces.
     payments: BTreeMap<OrderId, Payment>,
 }
 

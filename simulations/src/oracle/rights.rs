@@ -1,4 +1,5 @@
-//! Nothing that an impostor makes up reaches a log, it learns nothing of others' payments, and no replica believes its envelope.
+//! No forged command reaches a log, no impostor can read other provinces' payments, and no replica accepts a forged
+//! envelope.
 
 use mpss_cluster::inspect::was_believed;
 use mpss_domain::command::{CreditTransfer, RefundPayment, TopUpCash};
@@ -7,12 +8,11 @@ use mpss_routing::wire::{PeerAnswer, decode};
 
 use super::{Property, Seen};
 
-/// The amount of all forgeries, in fen; more than any honest party of a run moves.
+/// The amount of all forgeries, in fen; larger than any legitimate amount in a run.
 pub(crate) const FORGED: Money = Money::fen(76_543);
-/// The beginning of the names of impostors' machines.
+/// Name prefix of impostors' machines.
 pub(crate) const IMPOSTOR: &str = "impostor";
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Rights;
 

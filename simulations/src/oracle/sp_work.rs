@@ -1,5 +1,5 @@
-//! An SP is sold what it can deliver in time. One that is sold more is told of every order too late: it works at full speed,
-//! and each of its buyers gets the money back.
+//! Admission control sells no more than an SP can deliver in time. An overloaded SP would receive every order too late:
+//! it would work at full speed while all its orders are reversed.
 
 use std::collections::BTreeMap;
 
@@ -8,10 +8,9 @@ use mpss_domain::orders::{OrderEvent, ReversalReason};
 
 use super::{AtRest, Property};
 
-/// Orders that an SP took before its work is judged.
+/// Minimum number of accepted orders for an SP to be checked.
 const JUDGED_FROM: u32 = 200;
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct SpWork;
 
@@ -29,7 +28,7 @@ impl Property for SpWork {
         let mut wrong = Vec::new();
         for province in &country.plan().provinces {
             let Some(leader) = country.leader(*province) else { continue };
-            // Orders that each SP took, and those of them that came too late.
+            // Number of orders that each SP accepted, and of those that it accepted too late.
             let mut work: BTreeMap<SpId, (u32, u32)> = BTreeMap::new();
             country.read(&leader, |state| {
                 for order in state.orders().filter(|order| country.sps().record_of(order).delivered > 0) {

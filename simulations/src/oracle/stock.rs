@@ -1,5 +1,5 @@
-//! Stock of cards: cards that were loaded are each in one place, a batch that comes again changes nothing, and nobody
-//! has paid for an order of cards that has fewer than were bought.
+//! PIN card stock: each loaded card has exactly one status, a repeated batch changes nothing, and every paid order has
+//! its full quantity.
 
 use mpss_domain::command;
 use std::collections::BTreeMap;
@@ -14,15 +14,14 @@ use mpss_domain::{OrderId, OrderStatus, Outcome, ProductId, State, Verb};
 
 use super::{AtRest, Property, Seen};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Stock {
     /// Result of each batch.
     batches: BTreeMap<(ProductId, BatchId), Vec<CardResult>>,
     loaded: BTreeMap<ProductId, u64>,
-    /// The entry with which a product came to be sold from stock.
+    /// Index of the entry that loaded each product's first cards.
     since: BTreeMap<ProductId, u64>,
-    /// The entry that took an order.
+    /// Index of the entry that created each order.
     taken: BTreeMap<OrderId, u64>,
 }
 
@@ -56,7 +55,7 @@ impl Stock {
         }
         let mut wrong = Vec::new();
         for (product, loaded) in self.loaded.iter().filter(|(product, _)| state.product(**product).is_some()) {
-            // No run is long enough for a card to be forgotten.
+            // No run is long enough for a card to be pruned.
             let (told, kept) = (state.stock(*product), kept.get(product).copied().unwrap_or_default());
             if told != Some(kept) || kept.loaded != *loaded {
                 wrong.push(format!("{loaded} cards of {product} were loaded, {kept:?} are there, {told:?} is told"));
@@ -65,12 +64,12 @@ impl Stock {
         wrong
     }
 
-    /// Orders of cards, from when on there was stock, have as many as were paid for.
+    /// Checks that an order created after its product's first batch has as many cards as were paid for.
     fn fewer_than_paid(&self, state: &State, id: OrderId) -> Option<String> {
         let order = state.order(id)?;
         let terms = state.product(order.product.id)?.terms();
         let since = *self.since.get(&order.product.id)?;
-        // In the very entry of the first batch an order may be before or behind it.
+        // In the entry of the first batch, an order may precede or follow it.
         if terms.application != Application::CardSale || self.taken.get(&id).is_none_or(|taken| *taken <= since) {
             return None;
         }

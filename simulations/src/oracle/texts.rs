@@ -1,5 +1,4 @@
-//! Every account change is told by SMS, once, to whom it concerns: in the entry that made the change,
-//! and in the end at the SMS centre.
+//! Every account change queues exactly one SMS to its subscriber in the same entry, and that SMS eventually arrives.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +8,6 @@ use mpss_domain::{Effect, EffectId, Msisdn, ProvinceId, SmsText, Verb};
 
 use super::{AtRest, Property, Seen};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Texts {
     /// The last effect seen in each province.
@@ -45,9 +43,9 @@ impl Property for Texts {
         let mut owed: BTreeMap<Msisdn, i64> = BTreeMap::new();
         for record in entry.journal {
             let account = match &record.body {
-                // The closing is told, with what was paid out.
+                // The SMS about the closing includes the payout.
                 JournalBody::Posted { reason: PostingReason::PayOut(_), .. } => continue,
-                // What left the bank account is told with what came in.
+                // One SMS covers both the bank debit and the wallet credit.
                 JournalBody::Posted { reason: PostingReason::TopUp(_), statement: Some(line), .. }
                     if line.amount.is_negative() =>
                 {
@@ -65,8 +63,7 @@ impl Property for Texts {
         for row in entry.state.effects_from(EffectId(last.0 + 1)) {
             *last = row.id;
             if let Effect::Sms { to, language, text } = &row.effect {
-                // A code, or a prize that waits, is told before there is an account that could change; a card
-                // that brought nothing, and goods on their way, change none.
+                // These SMS do not correspond to an account change.
                 if !matches!(
                     text,
                     SmsText::ConfirmBinding { .. }

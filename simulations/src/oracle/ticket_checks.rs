@@ -1,5 +1,4 @@
-//! A ticket is checked at most once, and never once it was refunded or its order reversed; what a gate was
-//! told stays so.
+//! A ticket is checked at most once and never after its refund or reversal. The result that a gate received stays true.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,15 +11,14 @@ use mpss_domain::{OrderId, RefundId};
 use super::{AtRest, Property, Seen};
 use crate::people::{Check, Verdict};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct TicketChecks {
-    /// The tickets of each order as they were last seen.
+    /// The last observed tickets of each order.
     tickets: BTreeMap<OrderId, Vec<Ticket>>,
     checked: BTreeSet<(OrderId, u32)>,
 }
 
-/// May a ticket that stood so stand so now, with these refunds declined meanwhile?
+/// Returns `true` if a ticket may change from `before` to `now`, given the refunds that were declined meanwhile.
 fn may_become(before: Ticket, now: Ticket, declined: &BTreeSet<RefundId>) -> bool {
     match before {
         Ticket::Valid => true,
@@ -29,7 +27,7 @@ fn may_become(before: Ticket, now: Ticket, declined: &BTreeSet<RefundId>) -> boo
     }
 }
 
-/// What is wrong with what gates were told: one request lets a ticket through, at one time.
+/// Describes the tickets that were admitted by more than one request or at more than one time.
 fn let_through_twice(checks: &[Check]) -> Vec<String> {
     let mut wrong = Vec::new();
     let mut first: BTreeMap<TicketId, &Check> = BTreeMap::new();
@@ -99,7 +97,7 @@ impl Property for TicketChecks {
                 (Verdict::Checked(at), Some(Ticket::Checked { at: kept, gate })) => at == kept && gate == check.gate,
                 (Verdict::Used(at), Some(Ticket::Checked { at: kept, gate })) => at == kept && gate != check.gate,
                 (Verdict::Checked(_) | Verdict::Used(_), _) => false,
-                // What was refused may have been good later: a refund can be declined, an order delivered.
+                // A refused ticket may become valid later: a refund can be declined, an order delivered.
                 (Verdict::NoGood, _) => true,
             };
             if !right {
@@ -125,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn two_gates_that_let_one_ticket_through_are_seen() {
+    fn ticket_admitted_twice_is_detected() {
         let (now, later) = (Verdict::Checked(LogTime(5)), Verdict::Checked(LogTime(6)));
         assert!(let_through_twice(&[check(1, now), check(1, now), check(2, Verdict::Used(LogTime(5)))]).is_empty());
         assert_eq!(let_through_twice(&[check(1, now), check(2, now)]).len(), 1, "another gate");
@@ -133,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_void_or_used_stays_so() {
+    fn void_or_used_ticket_cannot_change() {
         let refund = RefundId::issue(LogTime(1_795_399_200_000), ProvinceId::new(44).expect("Guangdong"), 1);
         let used = |at| Ticket::Checked { at: LogTime(at), gate: 1 };
         let mut seen = TicketChecks::default();

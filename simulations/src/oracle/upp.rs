@@ -1,5 +1,5 @@
-//! An order of the UPP is paid once, under one number; and when it is quiet the UPP knows of each how it has
-//! ended, and is owed what it was told.
+//! A UPP order is paid at most once. At the end of the run, the UPP knows the outcome of each order and is owed the
+//! amounts that were reported to it.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,6 @@ use mpss_domain::{Money, Outcome, PaymentId, PaymentStatus, ProvinceId, UppNumbe
 use super::{AtRest, Property, Seen};
 use crate::outside::{Heard, UppOrder};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Upp {
     /// Payment that paid an order, and its province.
@@ -29,7 +28,7 @@ impl Property for Upp {
         let mut wrong = Vec::new();
         for (command, reply) in entry.batch.commands.iter().zip(entry.replies) {
             let Outcome::Upp(view) = &reply.outcome else { continue };
-            // What was forbidden before it came may be forbidden at two homes; it is paid at one.
+            // A reversal that precedes its order may be recorded in two home provinces; a payment only in one.
             if view.order.is_none() {
                 continue;
             }
@@ -66,7 +65,7 @@ impl Property for Upp {
                 wrong.push(format!("{leader}: the UPP is owed {owed} for orders, the books say {due} fen"));
             }
             for view in views {
-                // The home of before has it, and the home of now has forbidden it.
+                // The previous home province has the payment, and the current one only its reversal.
                 let known = kept.entry(view.number.to_string()).or_insert_with(|| view.clone());
                 if known.order.is_none() {
                     *known = view;
@@ -104,16 +103,16 @@ fn believed(order: &UppOrder) -> Money {
     if order.heard == Heard::Paid { order.amount - order.refunded } else { Money::ZERO }
 }
 
-/// Is it true what the UPP has heard?
+/// Returns `true` if the outcome that the UPP received matches the payment's status.
 fn agrees(heard: Heard, status: Option<PaymentStatus>) -> bool {
     use PaymentStatus as S;
     match heard {
-        // It asks until it is answered, and is told.
+        // The UPP polls until it has a final outcome.
         Heard::Nothing | Heard::Pending => false,
         Heard::Paid => matches!(status, Some(S::Captured | S::Reserved | S::PartlyRefunded | S::Refunded)),
         Heard::Declined => matches!(status, None | Some(S::Declined(_))),
-        // Refused is as good: it never will be paid. A home that learned of a move by older rules does not know of
-        // the one before, which has forbidden it.
+        // A refusal is equivalent, because the order will never be paid. A new home province may not know of the
+        // reversal in the previous one.
         Heard::Reversed => matches!(status, Some(S::Reversed | S::Released | S::Declined(_))),
     }
 }

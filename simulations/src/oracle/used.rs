@@ -1,6 +1,6 @@
-//! Used goods are not refunded: an order is neither reversed nor refunded once its cards were shown, not reversed once
-//! one of its tickets was checked, and no more of its tickets are refunded than are left; nor is anything used once it
-//! was given back. Read off the events of the log alone.
+//! Used products are not refunded, and refunded products are not used. An order is neither reversed nor refunded after
+//! its cards are revealed, is not reversed after a ticket is checked, and refunds no more tickets than remain. The
+//! check reads only order events.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,18 +10,18 @@ use mpss_domain::{Money, OrderId, RefundId};
 
 use super::{Property, Seen};
 
-/// What was used of an order, and what was given back.
+/// The used and the returned parts of an order.
 #[derive(Debug, Default)]
 struct Used {
     shown: bool,
     checked: BTreeSet<u32>,
     reversed: bool,
-    /// Refunds that stand, or may yet; whether they are answered.
+    /// Refunds that are completed or pending, with `true` if completed.
     refunds: BTreeMap<RefundId, (Money, bool)>,
 }
 
 impl Used {
-    /// Another event of an order of so much in so many pieces; gives what is wrong with it.
+    /// Processes an event of an order of `pieces` units that cost `amount`, and returns a violation, if any.
     fn happens(&mut self, event: OrderEvent, amount: Money, pieces: i64) -> Option<&'static str> {
         let under_way = self.refunds.values().any(|(_, answered)| !answered);
         let wrong = match event {
@@ -49,7 +49,6 @@ impl Used {
     }
 }
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct UsedStays {
     orders: BTreeMap<OrderId, Used>,
@@ -91,14 +90,14 @@ mod tests {
         I::issue(LogTime(1_795_399_200_000), ProvinceId::new(44).expect("Guangdong"), serial)
     }
 
-    /// How many of these events of an order of three pieces are wrong.
+    /// Returns the number of violations in these events of an order of three units.
     fn wrong(events: &[OrderEvent]) -> usize {
         let mut used = Used::default();
         events.iter().filter_map(|event| used.happens(*event, Money::fen(600), 3)).count()
     }
 
     #[test]
-    fn what_is_given_back_after_it_was_used_is_seen() {
+    fn refund_after_use_is_detected() {
         let reversal = OrderEvent::ReversalAsked(id::<ReversalId>(1), ReversalReason::Requested);
         let asked = |serial, fen| OrderEvent::RefundAsked(id(serial), Money::fen(fen));
         let done = |serial, fen| OrderEvent::Refunded(id(serial), Money::fen(fen));

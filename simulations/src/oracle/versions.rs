@@ -1,5 +1,5 @@
-//! Rules change at one position of the log and never back, and once every replica's program decides by
-//! the newest they are in force (product §7).
+//! The state version changes at one log index and never decreases. Once every replica's binary supports the newest
+//! version, that version becomes active (product §7).
 
 use std::collections::BTreeMap;
 
@@ -8,12 +8,11 @@ use mpss_domain::{ProvinceId, StateVersion};
 use super::{AtRest, Property, Seen};
 use crate::country::Country;
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Versions {
-    /// Log position at which each version came into force.
+    /// Log index at which each version became active.
     raised: BTreeMap<(ProvinceId, StateVersion), u64>,
-    /// What each machine's replica decided by last, and where in the log.
+    /// Last log index and version of each machine's replica.
     last: BTreeMap<String, (u64, StateVersion)>,
 }
 
@@ -36,7 +35,7 @@ impl Property for Versions {
         }
         if entry.batch.raises_to() == Some(version) {
             let first = *self.raised.entry((*province, version)).or_insert(index);
-            // Another leader may ask for what is in force already: that changes nothing.
+            // A new leader may propose the active version again, which has no effect.
             if index < first {
                 wrong.push(format!("{machine} raises to version {version} at entry {index}, others did at {first}"));
             }
@@ -53,7 +52,7 @@ impl Property for Versions {
     }
 }
 
-/// Provinces whose machines all have the newest program and that do not decide by the newest rules.
+/// Describes the provinces whose binaries are all upgraded but whose state version is not.
 pub(super) fn behind(country: &Country) -> Vec<String> {
     let mut behind = Vec::new();
     for province in &country.plan().provinces {

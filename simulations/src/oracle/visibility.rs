@@ -1,12 +1,11 @@
-//! Nothing is sold to whom it is not for: local goods to a province's own subscribers, roaming goods
-//! to visitors who are there now, national goods to everybody.
+//! Products are sold only within their scope: local products to a province's own subscribers, roaming products to
+//! current visitors, national products to all.
 
 use mpss_domain::command;
 use mpss_domain::{Outcome, ProvinceId, Scope, Verb};
 
 use super::{Property, Seen};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Visibility;
 

@@ -29,21 +29,21 @@ const TRY_MAX: Duration = Duration::from_secs(20);
 /// Deadline for all attempts of a request; after it the outcome is unknown.
 const PATIENCE: Duration = Duration::from_secs(90);
 
-/// Something to ask for.
+/// A request to a province.
 #[derive(Debug, Clone)]
 pub struct Question {
     /// The caller: a subscriber's number, a built-in user's name, or a label. Requests that this caller may not make are sent
     /// as a built-in user with the permission.
     pub who: String,
-    /// What kind of request it is, as a record names it.
+    /// The flow under which the request is recorded.
     pub flow: &'static str,
-    /// The province asked.
+    /// The province to which the request is sent.
     pub province: ProvinceId,
     /// `GET`, `POST`, …
     pub method: &'static str,
     /// Path and query.
     pub path: String,
-    /// The request id; empty for questions that change nothing.
+    /// The idempotency key; empty for reads.
     pub key: String,
     /// The body.
     pub body: Body,
@@ -52,45 +52,45 @@ pub struct Question {
 /// Body of a request.
 #[derive(Debug, Clone)]
 pub enum Body {
-    /// Nothing.
+    /// No body.
     Nothing,
     /// JSON.
     Json(Value),
-    /// JSON, signed with somebody's key.
+    /// JSON, signed with this shared key.
     Signed(&'static [u8], Value),
     /// JSON, signed by the SP with this id.
     FromSp(String, Value),
-    /// Anything, with its media type.
+    /// Raw bytes, with their media type.
     Other(&'static str, Bytes),
 }
 
-/// An answer.
+/// A conclusive response.
 #[derive(Debug, Clone)]
 pub struct Answer {
     /// HTTP status.
     pub status: u16,
     /// The body.
     pub body: Value,
-    /// The position in the province's log, when the answer names it.
+    /// The index in the province's log, if the response has one.
     pub index: Option<u64>,
-    /// It is the first answer again.
+    /// `true` if the response replays an earlier one.
     pub replayed: bool,
-    /// Tries it took.
+    /// Number of attempts.
     pub tries: u32,
-    /// When it was first sent, in milliseconds since the run began.
+    /// Time of the first attempt, in ms since the start of the run.
     pub sent_ms: u64,
     /// Time of the response.
     pub answered_ms: u64,
 }
 
 impl Answer {
-    /// It was done.
+    /// Returns `true` for a 2xx status.
     #[must_use]
     pub fn is_done(&self) -> bool {
         (200..300).contains(&self.status)
     }
 
-    /// A text of the body.
+    /// Returns a string field of the body, or an empty string.
     #[must_use]
     pub fn text(&self, name: &str) -> String {
         self.body[name].as_str().unwrap_or_default().to_owned()
@@ -114,7 +114,7 @@ struct Login {
 }
 
 impl ApiSession {
-    /// A street in this country.
+    /// Creates a client for `country`.
     #[must_use]
     pub fn new(country: &Country) -> Self {
         Self {
@@ -136,22 +136,22 @@ impl ApiSession {
         &self.country
     }
 
-    /// Reads the responses that subscribers were given.
+    /// Reads the log of responses.
     pub fn look<R>(&self, look: impl FnOnce(&Told) -> R) -> R {
         look(&self.told.lock())
     }
 
-    /// Writes down what somebody was told.
+    /// Updates the log of responses.
     pub(crate) fn note(&self, note: impl FnOnce(&mut Told)) {
         note(&mut self.told.lock());
     }
 
-    /// Asks until there is an answer; nothing when there was none: the outcome is unknown.
+    /// Retries a request until it has a conclusive response. Returns `None` if the outcome is unknown.
     pub async fn ask(&self, question: &Question) -> Option<Answer> {
         self.ask_for(question, PATIENCE).await
     }
 
-    /// The same, for so long at most.
+    /// Like [`Self::ask`], with a custom timeout.
     pub async fn ask_for(&self, question: &Question, patience: Duration) -> Option<Answer> {
         let clock = self.country.clock();
         let (sent_ms, until) = (clock.elapsed_ms(), clock.monotonic() + patience);
@@ -218,7 +218,7 @@ impl ApiSession {
         };
         if let Some(session) = session {
             let reply = with_session(&session).await?;
-            // A session ends with time, and with a change of the password.
+            // A session expires with time, and when the password changes.
             if reply.status != 401 {
                 return Ok(reply);
             }
@@ -242,7 +242,7 @@ impl ApiSession {
         }
     }
 
-    /// Writes down a request and what came of it.
+    /// Records a request and its outcome.
     pub(super) fn write_down(&self, question: &Question, tries: u32, sent_ms: u64, answer: Option<&Answer>) {
         let now = self.country.clock().elapsed_ms();
         let (result, code) = match answer {
@@ -262,7 +262,7 @@ impl ApiSession {
             && let Some(index) = answer.index
         {
             let key = question.key.clone();
-            // Whose position it is: an order names who took it, everything else is done at home.
+            // The index refers to the log of the serving province for an order, and of the home province otherwise.
             if let Some(province) = province_named(answer, question.province) {
                 told.acks.push(Ack { province, key, index, at_ms: answer.answered_ms });
             }
@@ -292,7 +292,7 @@ fn sign_in(msisdn: &str, password: &str) -> PeerCall {
     }
 }
 
-/// The province whose log a position belongs to, by the id that the answer carries.
+/// Returns the province that issued the id in a response, or `asked` if there is no id.
 fn province_named(answer: &Answer, asked: ProvinceId) -> Option<ProvinceId> {
     for name in ["order_id", "transfer_id", "account_id", "top_up_id", "binding_id", "payment_id"] {
         if let Some(id) = answer.body[name].as_str() {

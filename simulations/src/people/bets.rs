@@ -1,5 +1,5 @@
-//! Bets on draws (期次): the SP opens a draw that closes within seconds, gives it another close or opens the next;
-//! people bet until the last moment, and a little longer.
+//! Lottery bets (期次): the SP opens draws that close within seconds and moves their closing times. Subscribers bet
+//! until the close, and slightly after.
 
 use mpss_runtime::Random;
 use serde_json::json;
@@ -9,11 +9,11 @@ use super::subscriber_workload::{Living, rfc3339};
 use crate::world::SeededRandom;
 use crate::world::clock::BEGIN_MS;
 
-/// Turns in which the SP opens a draw, or moves its close, in parts of a million.
+/// Share of turns in which the SP opens a draw or moves its close, per million.
 const OPENS: u32 = 150_000;
-/// Shortest and longest time until it closes, in milliseconds.
+/// Minimum and maximum time until a draw closes, in ms.
 const CLOSES_MS: (u64, u64) = (1_000, 9_000);
-/// Draws of a lottery that are told apart.
+/// Number of distinct draws of a lottery.
 const DRAWS: u64 = 20;
 
 impl Living {
@@ -27,7 +27,7 @@ impl Living {
             return;
         }
         let now = self.session.country().calendar().now_in(lottery.province).0 - BEGIN_MS.unsigned_abs();
-        // Some type a close that is over.
+        // Occasionally, a closing time in the past.
         let closes = if random.happens(50_000) { now / 2 } else { now + random.between(CLOSES_MS.0, CLOSES_MS.1) };
         let body = json!({ "draw_id": format!("26{:03}", random.below(DRAWS)), "closes_at": rfc3339(closes) });
         let path = format!("/v1/products/{}/draw", lottery.product);

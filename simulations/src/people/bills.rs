@@ -1,5 +1,5 @@
-//! Payers of bills: they ask what is due and pay it; neighbours pay the same bill, some twice at once; some
-//! pay without a look, or less, and some want the money back, whole or in part.
+//! Bill payments: subscribers query the amount due and pay it, sometimes concurrently for the same bill, without a
+//! query, or with a wrong amount. Some payments are reversed or refunded.
 
 use mpss_core::amount::yuan;
 use mpss_domain::products::Application;
@@ -13,13 +13,13 @@ use super::scene::PRICE;
 use super::subscriber_workload::Living;
 use crate::world::SeededRandom;
 
-/// Turns in which a bill is paid, in parts of a million.
+/// Share of turns in which a bill is paid, per million.
 const PAYS: u32 = 750_000;
-/// Bills that an SP sends out: few, so that neighbours pay the same one.
+/// Number of bills per SP; few, so that subscribers collide.
 const BILLS: u64 = 12;
 /// Number of customers that bills are issued to.
 const FAMILIES: u64 = 4;
-/// Payments without the password, in parts of a million.
+/// Share of payments without a password, per million.
 const WITHOUT: u32 = 350_000;
 
 impl Living {
@@ -39,16 +39,16 @@ impl Living {
         let goods = self.goods_of(Application::BillPayment, scope, random);
         let asked = if scope == Flow::National { self.location } else { goods.province };
         let number = random.below(BILLS);
-        // Some numbers are mistyped, so that no bill has them.
+        // Occasionally, a number that no bill has.
         let fen = if random.happens(40_000) { 0 } else { 1 + number * 37 % PRICE.unsigned_abs() };
-        // Four families, who pay for each other now and then.
+        // Bills belong to a few customers, which subscribers share.
         let number = format!("F{}-{number}-{fen}", number % FAMILIES);
         let due = amount_due(&number).map_or(1, i64::from);
         if random.happens(700_000) {
             let path = format!("/v1/products/{}/bill?number={number}", goods.product);
             self.look(Flow::Bills, asked, path).await;
         }
-        // And some pay what was due last month.
+        // Occasionally, a wrong amount.
         let amount = if random.happens(60_000) { due + 1 } else { due };
         let mut body = self.order(&goods, 1);
         body["bill_number"] = json!(number);
@@ -56,7 +56,7 @@ impl Living {
         if random.happens(WITHOUT) {
             body.as_object_mut().expect("an order").remove("payment_password");
         }
-        // The same bill from two phones of one family.
+        // Two concurrent payments of the same bill.
         let paid = if random.happens(150_000) {
             let again = format!("{key}-again");
             let other = self.change(Flow::Bills, asked, "POST", "/v1/orders".to_owned(), &again, body.clone());

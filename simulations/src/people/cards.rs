@@ -1,5 +1,5 @@
-//! Buyers of PIN cards: they look at what they bought, now and then twice or at two places at once, are
-//! asked for it by somebody who is not the buyer, and some want their money back, in time or too late.
+//! PIN cards: buyers reveal their cards, sometimes twice or concurrently. Other subscribers try to reveal them too, and
+//! some orders are refunded before or after the reveal.
 
 use mpss_domain::ProvinceId;
 use mpss_domain::products::Application;
@@ -13,10 +13,10 @@ use super::scene::PRICE;
 use super::subscriber_workload::Living;
 use crate::world::SeededRandom;
 
-/// Turns in which something new is bought, in parts of a million.
+/// Share of turns that make a purchase, per million.
 const BUYS: u32 = 550_000;
 
-/// An order of goods that can be counted.
+/// An order that a subscriber has placed.
 #[derive(Debug, Clone)]
 pub(super) struct Bought {
     /// The serving province.
@@ -32,7 +32,7 @@ impl Living {
             let quantity = *random.pick(&[1, 1, 1, 2, 3]);
             let kind = (Flow::Cards, Application::CardSale);
             let Some(bought) = self.buy_some(kind, quantity, key, random).await else { return };
-            // Many can not wait.
+            // Often, reveal immediately.
             if random.happens(300_000) {
                 self.look_at_cards(&bought, &self.me.msisdn, &format!("{key}-look"), random).await;
             }
@@ -70,7 +70,7 @@ impl Living {
         }
     }
 
-    /// Asks to see the cards of an order, as `by`, where they were sold or anywhere else.
+    /// Requests the cards of an order as the subscriber `by`, in the serving province or another one.
     async fn look_at_cards(&self, bought: &Bought, by: &str, key: &str, random: &SeededRandom) {
         let asked = if random.happens(300_000) { self.home_or_here(random) } else { bought.serving };
         let path = format!("/v1/orders/{}/cards", bought.order);
@@ -88,7 +88,7 @@ impl Living {
         self.session.note(|told| told.reveals.push(reveal));
     }
 
-    /// Has so many pieces of an order refunded, or the whole of it reversed.
+    /// Requests a refund of `pieces` units, or a reversal for `None`.
     pub(super) async fn ask_back(&self, flow: Flow, bought: &Bought, pieces: Option<u32>, key: &str) -> Option<Answer> {
         let fen = pieces.map(|many| PRICE * i64::from(many));
         self.request_return(flow, (bought.serving, &bought.order), fen, key).await

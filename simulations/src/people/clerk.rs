@@ -1,6 +1,5 @@
-//! The clerk of an SP that sells PIN cards: loads a small batch now and then, so that cards run out
-//! between two. Batches are sent again, from two desks at once, with some numbers that came before, with
-//! lines that are no cards, and now and then with other content under a name that was used.
+//! Loads small batches of PIN cards, so that the stock runs out between batches. Batches are repeated, sent
+//! concurrently, contain duplicate or invalid lines, and sometimes reuse a batch id with other content.
 
 use std::time::Duration;
 
@@ -14,33 +13,32 @@ use super::scene::Goods;
 use super::subscriber_workload::Rules;
 use crate::world::SeededRandom;
 
-/// Shortest and longest time between two batches, in milliseconds.
+/// Minimum and maximum time between two batches, in ms.
 const PAUSE_MS: (u64, u64) = (4_000, 14_000);
-/// Cards of one batch at most.
+/// Maximum number of cards in a batch.
 const CARDS_MAX: u64 = 5;
-/// Numbers of one batch, used or not.
+/// Card numbers reserved for each batch.
 const NUMBERS: u64 = 10;
-/// Last days: those that end first are sold first. The day of the simulation is 2026-01-05.
+/// Expiry dates. Cards that expire first are sold first; a run starts on 2026-01-05.
 const LAST_DAYS: [&str; 3] = ["2027-12-31", "2026-06-30", "2026-12-31"];
 
-/// The PIN that an SP printed on the card with this number.
+/// Returns the PIN of the card with this number.
 #[must_use]
 pub fn pin_of(number: &str) -> String {
     format!("{:018}", xxhash_rust::xxh3::xxh3_64(number.as_bytes()) % 1_000_000_000_000_000_000)
 }
 
-/// One clerk.
+/// Loads the cards of one product.
 struct Clerk<'a> {
     session: &'a ApiSession,
     goods: &'a Goods,
     name: String,
 }
 
-/// Loads the first batch of a product, before anybody lives. A province whose program knows no cards yet
-/// takes none; there they come later.
+/// Loads the first batch of a product, before the workload starts.
 ///
 /// # Errors
-/// When it is refused.
+/// Returns an error if the batch is refused or gets no response.
 pub async fn first_batch(session: &ApiSession, goods: &Goods) -> Result<(), String> {
     let clerk = Clerk::of(session, goods);
     let cards = (0..CARDS_MAX).map(|place| clerk.card(0, place)).collect();
@@ -79,7 +77,7 @@ impl<'a> Clerk<'a> {
     }
 
     async fn take_turn(&self, turn: u64, random: &SeededRandom) {
-        // The shelf is emptiest before it is filled.
+        // The stock is lowest just before a load.
         self.count().await;
         let (batch, key) = (format!("B{turn}"), format!("{}-{turn}", self.name));
         let mut cards: Vec<Value> = (0..random.between(2, CARDS_MAX)).map(|place| self.card(turn, place)).collect();
@@ -113,7 +111,7 @@ impl<'a> Clerk<'a> {
         self.count().await;
     }
 
-    /// The number on the card at a place of a batch: nobody else has it.
+    /// Returns the unique number of a card in a batch.
     fn number(&self, batch: u64, place: u64) -> String {
         let scope = self.goods.scope.len();
         format!("88{}{scope:02}{:08}", self.goods.province, batch * NUMBERS + place)
@@ -130,7 +128,7 @@ impl<'a> Clerk<'a> {
         self.ask("POST", format!("/v1/products/{}/cards", self.goods.product), key, body).await
     }
 
-    /// The stock as it is told adds up.
+    /// Checks that the reported stock adds up.
     async fn count(&self) {
         let path = format!("/v1/products/{}/stock", self.goods.product);
         let Some(answer) = self.ask("GET", path, "", Body::Nothing).await.filter(Answer::is_done) else { return };
@@ -160,7 +158,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_number_has_a_pin_of_its_own() {
+    fn card_numbers_have_distinct_pins() {
         let pins: std::collections::BTreeSet<_> =
             (0..1_000).map(|number| pin_of(&format!("8844{number:08}"))).collect();
         assert_eq!(pins.len(), 1_000);

@@ -1,5 +1,5 @@
-//! Payments by one-time codes (付费码): most present a code at once, some at two machines, some again, some too late, some
-//! for more than it is good for, and some guess.
+//! One-time payment codes (付费码). Most are used immediately; some at two terminals, twice, after expiry or above
+//! their amount; and some are guessed.
 
 use std::time::Duration;
 
@@ -15,12 +15,12 @@ use super::scene::{Goods, PRICE};
 use super::subscriber_workload::Living;
 use crate::world::SeededRandom;
 
-/// A code is good for a minute, and remembered for longer.
+/// A delay after which a code has expired but is not yet pruned.
 const TOO_LATE: Duration = Duration::from_secs(61);
 
 impl Living {
     pub(super) async fn pay_by_code(&mut self, key: &str, random: &SeededRandom) {
-        // Some ask for less than things cost.
+        // Occasionally, a code for less than the price.
         let amount = if random.happens(60_000) { PRICE / 2 } else { PRICE * 2 };
         let body = json!({ "payment_password": self.password, "amount": yuan(amount) });
         let path = format!("/v1/accounts/{}/payment-codes", self.me.account);
@@ -54,7 +54,7 @@ impl Living {
                 }
             }
             4 => {
-                // The first two digits and the last fit somebody's code, so that it is not a slip of the finger.
+                // The prefix and check digit are valid, so that the code counts as a guess and not as a typo.
                 let guess = format!("{}{:013}", &code[..2], random.below(10_000_000_000_000));
                 let guess = format!("{guess}{}", check_digit(&guess));
                 self.at_machine(&one, &guess, key).await;
@@ -66,7 +66,7 @@ impl Living {
         }
     }
 
-    /// A machine that I come by.
+    /// Picks the product of a vending terminal.
     fn machine(&mut self, random: &SeededRandom) -> Goods {
         let scope = *random.pick(&[Flow::Local, Flow::Roaming, Flow::National]);
         if scope == Flow::Roaming && self.location == self.me.home {
@@ -75,7 +75,7 @@ impl Living {
         self.goods_of(Application::PayPerUse, scope, random)
     }
 
-    /// It asks the province that serves it.
+    /// Presents a code at a terminal, which calls its serving province.
     async fn at_machine(&self, goods: &Goods, code: &str, key: &str) -> Option<Answer> {
         let location = if goods.province == ProvinceId::NATIONAL { self.location } else { goods.province };
         let body = json!({
@@ -85,7 +85,7 @@ impl Living {
     }
 }
 
-/// The digit that checks the others (Luhn), written anew.
+/// Returns the Luhn check digit, implemented independently of the product.
 fn check_digit(digits: &str) -> u32 {
     let weighed = digits.chars().rev().enumerate().map(|(at, digit)| {
         let digit = digit.to_digit(10).unwrap_or(0) * if at % 2 == 0 { 2 } else { 1 };

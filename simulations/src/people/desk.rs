@@ -1,5 +1,4 @@
-//! The service desk of a province: it sees the orders of whoever calls, also those whose buyer has no
-//! answer yet.
+//! Customer service of a province. It sees a subscriber's orders even before the buyer has a response.
 
 use std::time::Duration;
 
@@ -11,11 +10,11 @@ use super::Flow;
 use super::api_session::{ApiSession, Body, Question};
 use crate::world::SeededRandom;
 
-/// How often it looks, and how many times at most.
+/// Interval between polls, and their maximum number.
 const LOOK: Duration = Duration::from_millis(1);
 const LOOKS_MAX: u32 = 500;
 
-/// A call to it.
+/// A subscriber's call to customer service.
 pub(super) struct Desk {
     pub(super) session: ApiSession,
     pub(super) msisdn: String,
@@ -24,13 +23,13 @@ pub(super) struct Desk {
 }
 
 impl Desk {
-    /// Waits until the caller has an order that is being paid, and has it reversed.
+    /// Waits until the subscriber has an order with a pending payment, and requests its reversal.
     pub(super) async fn reverse_what_is_paying(&self, key: &str, random: &SeededRandom) {
         let clock = self.session.country().clock().clone();
         for _ in 0..LOOKS_MAX {
             clock.sleep(LOOK).await;
             let Some(order) = self.paying() else { continue };
-            // Talking takes a moment; some are quick.
+            // A random delay varies the race with the payment.
             clock.sleep(Duration::from_millis(random.below(20))).await;
             let question = Question {
                 who: "service desk".to_owned(),

@@ -4,22 +4,22 @@ use serde::{Deserialize, Serialize};
 
 macro_rules! flows {
     ($($(#[doc = $doc:literal])* $name:ident $word:ident = $share:literal;)*) => {
-        /// One thing a person does.
+        /// A kind of subscriber activity.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Flow { $($(#[doc = $doc])* $name,)* }
 
         impl Flow {
-            /// All of them.
+            /// All flows.
             pub const ALL: &'static [Self] = &[$(Self::$name,)*];
 
-            /// The word for it in a scenario and a record.
+            /// Returns the name used in scenarios and records.
             #[must_use]
             pub const fn name(self) -> &'static str {
                 match self { $(Self::$name => stringify!($word),)* }
             }
         }
 
-        /// How often people do what: shares of all they do. Those not given are as usual.
+        /// Relative weights of the flows. Omitted flows keep their defaults.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
         #[serde(deny_unknown_fields, default)]
         pub struct Habits { $($(#[doc = $doc])* pub $word: u32,)* }
@@ -31,10 +31,10 @@ macro_rules! flows {
         }
 
         impl Habits {
-            /// Nothing at all.
+            /// All weights zero.
             pub const NONE: Self = Self { $($word: 0,)* };
 
-            /// The share of one flow.
+            /// Returns the weight of one flow.
             #[must_use]
             pub const fn share(&self, flow: Flow) -> u32 {
                 match flow { $(Flow::$name => self.$word,)* }
@@ -44,84 +44,84 @@ macro_rules! flows {
 }
 
 flows! {
-    /// Buys what the own province sells to its own subscribers.
+    /// Buys a local product in the home province.
     Local local = 260;
-    /// Buys what another province sells to visitors.
+    /// Buys a roaming product in another province.
     Roaming roaming = 200;
-    /// Buys what the whole nation is sold.
+    /// Buys a national product.
     National national = 120;
-    /// Several purchases at once, from several phones of a family.
+    /// Makes several purchases concurrently.
     Racing racing = 30;
-    /// Buys in another province and has the service desk there reverse the order before it is paid.
+    /// Buys in another province and has customer service reverse the order before it is paid.
     Impatient impatient = 25;
     /// Sends money to another subscriber.
     Transfer transfer = 110;
-    /// Looks at the balance.
+    /// Reads the balance.
     Balance balance = 80;
-    /// Looks at the statement.
+    /// Reads the statement.
     Statement statement = 15;
-    /// Looks at what is on sale.
+    /// Reads the catalogue.
     Catalogue catalogue = 15;
-    /// Pays cash in at an agent.
+    /// Tops up with cash at an agent.
     TopUp top_up = 30;
-    /// Sets other limits.
+    /// Changes the limits.
     Limits limits = 15;
-    /// Sets another payment password.
+    /// Changes the payment password.
     Password password = 10;
-    /// Types a wrong payment password.
+    /// Enters a wrong payment password.
     WrongPassword wrong_password = 12;
-    /// Freezes the account, mostly until a time.
+    /// Freezes the account, usually with an end date.
     Freeze freeze = 12;
-    /// Thaws it.
+    /// Unfreezes the account.
     Thaw thaw = 8;
-    /// Has an order reversed.
+    /// Requests the reversal of an order.
     Reversal reversal = 40;
-    /// Has a part of an order refunded.
+    /// Requests a partial refund of an order.
     Refund refund = 40;
-    /// Goes to another province, or home.
+    /// Moves to another province, or back home.
     Travel travel = 40;
-    /// Sends something that no program should send.
+    /// Sends a malformed request.
     BadInput bad_input = 15;
-    /// Sends another request with a request id that was used before.
+    /// Reuses an idempotency key with other content.
     Conflict conflict = 8;
-    /// Buys by phone bill, whatever is for sale; opens the account first.
+    /// Pays by phone bill; opens the account first.
     Bill bill = 0;
-    /// Buys by bank card, whatever is for sale; the bank binds the card first.
+    /// Pays by bank card; binds the card first.
     Card card = 0;
-    /// Wins: the SP gives a prize for a bet, sometimes twice, or for one that was undone.
+    /// Receives a prize for a bet; some awards are duplicates or for reversed bets.
     Award award = 0;
-    /// Buys PIN cards, looks at them, shows them to nobody, wants the money back in time or too late.
+    /// Buys, reveals and returns PIN cards.
     Cards cards = 0;
-    /// Buys tickets, goes through gates with them, wants the money of some back.
+    /// Buys, uses and returns tickets.
     Tickets tickets = 0;
-    /// Pays bills: asks what is due, pays it, now and then one that a neighbour pays at the same time.
+    /// Queries and pays bills, sometimes concurrently with another subscriber.
     Bills bills = 0;
-    /// Tops up by recharge cards: fresh ones, used ones, a neighbour's, one at two places at once.
+    /// Tops up with recharge cards, including used, shared and concurrently submitted ones.
     Recharge recharge = 0;
-    /// Buys at the UPP, which has it paid: some orders come twice, some are called off before they come.
+    /// Buys at the UPP; some orders are duplicated or reversed before they arrive.
     Upp upp = 0;
-    /// Buys goods that are sent; the SP says that they are, buyers say that they are there, or want the money back.
+    /// Buys products that are shipped, confirms their receipt, or returns them.
     Shopping shopping = 0;
-    /// Bets on draws until they close, and a little longer; the SP opens them and moves their close.
+    /// Bets on draws until they close, and slightly after.
     Bets bets = 0;
-    /// Pays at machines by one-time codes: at two at once, again, too late, with a guess.
+    /// Pays with one-time codes, including reused, expired and guessed ones.
     Codes codes = 0;
-    /// Tops the virtual account up from the bank account: from two phones at once, again, with a wrong password.
+    /// Tops up the virtual account from a bank card, also concurrently, twice or with a wrong password.
     BankTopUp bank_top_up = 0;
-    /// Sends a request that has made an order again, long after.
+    /// Repeats the request of an old order.
     Repeat repeat = 0;
-    /// A faulty node proposes the wrong proof for an order that has left memory; then a fen of it is refunded.
+    /// A faulty node proposes a wrong proof for an evicted order, of which one fen is then refunded.
     Forgery forgery = 0;
 }
 
 impl Habits {
-    /// All shares together.
+    /// Returns the sum of all weights.
     #[must_use]
     pub fn total(&self) -> u64 {
         Flow::ALL.iter().map(|flow| u64::from(self.share(*flow))).sum()
     }
 
-    /// The flow that a draw below [`Self::total`] falls on.
+    /// Returns the flow for a random number below [`Self::total`].
     #[must_use]
     pub fn drawn(&self, mut draw: u64) -> Flow {
         for flow in Flow::ALL {
@@ -140,7 +140,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_flow_is_drawn_as_often_as_its_share_says() {
+    fn flows_are_drawn_in_proportion_to_their_weights() {
         let habits = Habits::default();
         let mut counts = std::collections::BTreeMap::<Flow, u32>::new();
         for draw in 0..habits.total() {

@@ -1,5 +1,5 @@
-//! A gate at which tickets are checked. It asks any node of the province that sold the ticket, with the
-//! same request id until it is answered, as every caller does.
+//! A gate that checks tickets. It proposes the check at any node of the selling province and retries with the same
+//! request id.
 
 use mpss_domain::command;
 
@@ -15,18 +15,18 @@ use super::proposals::propose;
 use super::{Check, Verdict};
 use crate::world::SeededRandom;
 
-/// A check that a gate asks for.
+/// One ticket check by a gate.
 pub(super) struct Gate<'a> {
     pub(super) session: &'a ApiSession,
     pub(super) ticket: TicketId,
-    /// The request id: the same for every try, and when the gate asks again.
+    /// The request id, which is the same for every attempt and repetition.
     pub(super) key: String,
-    /// The platform is asked to remember the answer by the request id too, not by the ticket alone.
+    /// `true` if the command also carries the request id as an idempotency key.
     pub(super) remembered: bool,
 }
 
 impl Gate<'_> {
-    /// Asks until there is an answer; nothing when there was none: the outcome is unknown.
+    /// Checks the ticket and records the result.
     pub(super) async fn check(&self, random: &SeededRandom) {
         let country = self.session.country();
         let Some(province) = self.ticket.order.province() else { return };

@@ -1,4 +1,4 @@
-//! Coming back to what is long over: a request once more, and a faulty node that brings the wrong proof for an old order.
+//! Flows that use evicted rows: repeating an old request, and proposing a wrong proof for an old order.
 
 use mpss_domain::cold::{Proof, Recall};
 use mpss_domain::{Command, OrderId, Verb};
@@ -9,11 +9,11 @@ use super::{Flow, proposals};
 use crate::country::name_of;
 use crate::world::random::SeededRandom;
 
-/// Orders that a forger comes back to: few, so that each has many versions.
+/// Number of orders whose proofs are forged; few, so that each has many versions.
 const FORGED_ORDERS: usize = 4;
 
 impl Living {
-    /// Sends one of the requests that have made an order again.
+    /// Repeats the request of an earlier order.
     pub(super) async fn repeat(&mut self, random: &SeededRandom) {
         if self.placed.is_empty() {
             return;
@@ -28,7 +28,7 @@ impl Living {
         }
     }
 
-    /// Proposes a proof that is not the right one for a cold order, and then has a fen of it refunded.
+    /// Proposes a wrong proof for an evicted order, then requests a refund of one fen.
     pub(super) async fn forge(&mut self, key: &str, random: &SeededRandom) {
         if self.bought.is_empty() {
             return;

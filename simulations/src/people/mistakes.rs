@@ -1,4 +1,4 @@
-//! Malformed requests: each must be refused by name, and nothing moves.
+//! Malformed requests. Each must be refused with a specific error and change nothing.
 
 use bytes::Bytes;
 use mpss_domain::ProvinceId;
@@ -10,7 +10,7 @@ use super::flows::Flow;
 use super::scene::{PASSWORD, Person};
 use crate::world::SeededRandom;
 
-/// Sends one mistake and looks at how it is refused.
+/// Sends one malformed request and checks the refusal.
 pub(super) async fn send(session: &ApiSession, me: &Person, key: &str, random: &SeededRandom) {
     let good = json!({
         "msisdn": me.msisdn, "product_id": "G20260105020000000-44-00000", "quantity": 1, "account_kind": "virtual",

@@ -1,5 +1,5 @@
-//! Simulated subscribers: they open accounts, buy, send money, travel, forget passwords and change their minds, each
-//! through the public API as an integrator's program would, and write down what they were told.
+//! The workload. Simulated subscribers open accounts, buy, transfer, travel, mistype passwords and return orders
+//! through the public API, and log the responses.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -41,34 +41,34 @@ pub use subscriber_workload::{Rules, live};
 
 use crate::record::Operation;
 
-/// An order somebody has an answer about.
+/// An order whose creation was acknowledged.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Acknowledged {
     /// The serving province.
     pub serving: ProvinceId,
-    /// The status that was told.
+    /// The status in the response.
     pub status: String,
-    /// The request id it was placed with.
+    /// The idempotency key of the request.
     pub key: String,
 }
 
-/// A change that was acknowledged with its position in the province's log.
+/// A change that was acknowledged with its log index.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Ack {
     /// The province whose log it is.
     pub province: ProvinceId,
-    /// The request id.
+    /// The idempotency key.
     pub key: String,
-    /// The position.
+    /// The log index.
     pub index: u64,
-    /// When the answer came, in milliseconds since the run began.
+    /// Time of the response, in ms since the start of the run.
     pub at_ms: u64,
 }
 
-/// A balance that was shown.
+/// The response to a balance read.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Read {
-    /// The subscriber who was told.
+    /// The subscriber who read it.
     pub who: String,
     /// The province whose log it is.
     pub province: ProvinceId,
@@ -78,48 +78,48 @@ pub struct Read {
     pub balance: String,
     /// Log position shown.
     pub index: u64,
-    /// When it was asked for, in milliseconds since the run began.
+    /// Time of the request, in ms since the start of the run.
     pub sent_ms: u64,
-    /// When it was shown.
+    /// Time of the response, in ms since the start of the run.
     pub answered_ms: u64,
 }
 
-/// Cards that were shown.
+/// The response to a reveal of PIN cards.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reveal {
     /// Id of the order.
     pub order: String,
-    /// The subscriber who asked.
+    /// The subscriber who requested it.
     pub by: String,
-    /// Time of the first reveal, as the answer gave it.
+    /// Time of the first reveal, according to the response.
     pub shown_at: String,
-    /// Number, PIN and last day of each.
+    /// Number, PIN and expiry date of each card.
     pub cards: Vec<[String; 3]>,
 }
 
-/// Result of a ticket check, as the gate was told.
+/// Result of a ticket check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
-    /// Checked by this gate's request, at that time.
+    /// Checked by this request, at this time.
     Checked(LogTime),
-    /// Another one had checked it, at that time.
+    /// Checked by another request, at this time.
     Used(LogTime),
-    /// Refunded, reversed, or no ticket.
+    /// Refunded, reversed or unknown.
     NoGood,
 }
 
-/// A ticket that a gate had an answer about.
+/// A ticket check that got a response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Check {
     /// Id of the ticket.
     pub ticket: TicketId,
     /// The gate's request id.
     pub gate: u128,
-    /// The result it was given.
+    /// The result.
     pub verdict: Verdict,
 }
 
-/// Responses that subscribers were given, for the invariants.
+/// Responses that clients received, for the properties.
 #[derive(Debug, Default)]
 pub struct Told {
     /// By order id.
@@ -134,21 +134,21 @@ pub struct Told {
     pub reveals: Vec<Reveal>,
     /// Tickets.
     pub checks: Vec<Check>,
-    /// Counterparties' files that were taken, each with the errors of the version in force.
+    /// Imported reconciliation files, each with the errors of its active version.
     pub files: BTreeMap<(ProvinceId, Counterparty, BusinessDay), Vec<Planted>>,
-    /// Two answers to one request that are not the same, and answers that nobody should get.
+    /// Inconsistent responses to one request, and responses that must never occur.
     pub contradictions: Vec<String>,
-    /// Everything anybody asked for.
+    /// All requests.
     pub operations: Vec<Operation>,
-    /// The turns that were lived.
+    /// The turns that were run.
     pub turns: BTreeSet<String>,
 }
 
-/// An error that was put into a file, as the difference that it must become.
+/// An error injected into a file, described as the difference that it must cause.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Planted {
-    /// Its class; a line that was left out is `ours_only` once it has had its time.
+    /// The class of the difference. An omitted line becomes `ours_only` after its grace period.
     pub class: Class,
-    /// What they seem to have more than we, in fen.
+    /// The counterparty's amount minus ours, in fen.
     pub fen: Money,
 }

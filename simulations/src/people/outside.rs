@@ -1,5 +1,5 @@
-//! Buyers by phone bill and by bank card, and who tops up by bank card: they open the account first, the bank binds
-//! the card, and they confirm it with the code of a text.
+//! Payments by phone bill and bank card, and top-ups by bank card. The subscriber first opens the account, or confirms
+//! the card's binding with a code from an SMS.
 
 use mpss_core::amount::yuan;
 use mpss_domain::Msisdn;
@@ -12,11 +12,11 @@ use super::subscriber_workload::Living;
 use crate::outside::{BANK_KEY, token_of};
 use crate::world::SeededRandom;
 
-/// Turns of whoever has a card in which the bank replaces it, in parts of a million.
+/// Share of a card holder's turns in which the bank replaces the card, per million.
 const REPLACED: u32 = 80_000;
 
 impl Living {
-    /// Buys from an account whose money is outside, and opens it first.
+    /// Buys with an external account, or opens the account if there is none yet.
     pub(super) async fn buy_outside(&mut self, flow: Flow, key: &str, random: &SeededRandom) {
         let is_card = flow == Flow::Card;
         if !self.outside[usize::from(is_card)] {
@@ -54,7 +54,7 @@ impl Living {
         }
     }
 
-    /// Tops the virtual account up from the bank account, and has a card bound first.
+    /// Tops up the virtual account from the bank card, or binds a card if there is none yet.
     pub(super) async fn top_up_from_card(&mut self, key: &str, random: &SeededRandom) {
         if !self.outside[1] {
             self.outside[1] = self.bind_card(key, random).await;
@@ -74,7 +74,7 @@ impl Living {
         let again = match random.below(10) {
             // From two phones at once.
             0 | 1 => Some(format!("{key}-again")),
-            // The button is pressed twice.
+            // A duplicate request.
             2 => Some(key.to_owned()),
             _ => None,
         };
@@ -103,13 +103,13 @@ impl Living {
         }
     }
 
-    /// It was opened, or it was open already.
+    /// Returns `true` if the account was opened or already exists.
     fn has_it(&mut self, answer: &Answer) -> bool {
         self.learn(answer);
         answer.is_done() || answer.text("code") == "account_exists"
     }
 
-    /// The bank asks for my card to be bound, and I confirm it with the code of the text.
+    /// Has the bank request a binding, and confirms it with the code from the SMS.
     async fn bind_card(&mut self, key: &str, random: &SeededRandom) -> bool {
         let msisdn: Msisdn = self.me.msisdn.parse().expect("a number");
         let mode = if random.happens(500_000) { "real_time" } else { "pre_freeze" };
@@ -124,7 +124,7 @@ impl Living {
             return answer.text("code") == "account_exists";
         }
         self.binding = Some(answer.text("binding_id"));
-        // As it stands in the text.
+        // The code that the SMS contains.
         let country = self.session.country();
         let leader = country.leader(self.me.home);
         let code = leader.and_then(|leader| {
@@ -141,7 +141,7 @@ impl Living {
         answer.is_some_and(|answer| self.has_it(&answer))
     }
 
-    /// The bank replaces my card, whatever is under way on it, or has it debited in another mode.
+    /// Has the bank replace the card or change its debit mode, regardless of calls in flight.
     async fn replace_card(&self, key: &str, random: &SeededRandom) {
         let Some(binding) = &self.binding else { return };
         let msisdn: Msisdn = self.me.msisdn.parse().expect("a number");

@@ -1,5 +1,4 @@
-//! Commands for which the simulated country has no door: they are proposed to any node of a province, with the same request
-//! id until there is an answer, as every caller does.
+//! Proposes commands that bypass HTTP at any node of a province, and retries with the same request id.
 
 use std::time::Duration;
 
@@ -14,7 +13,7 @@ const TRY_MAX: Duration = Duration::from_secs(20);
 /// Deadline for all attempts; after it the outcome is unknown.
 const PATIENCE: Duration = Duration::from_secs(90);
 
-/// Gives the tries that it took, and the reply; none when the outcome is unknown.
+/// Returns the number of attempts, and the reply unless the outcome is unknown.
 pub(super) async fn propose(
     country: &Country,
     province: ProvinceId,

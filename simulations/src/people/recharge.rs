@@ -1,5 +1,5 @@
-//! Buyers of recharge cards (充值卡): most scratch a fresh one and use it, some from two phones at once, some
-//! again after it was used, some try a neighbour's, and some mistype it.
+//! Recharge cards (充值卡). Most are new and used once; some are submitted concurrently, reused, taken from another
+//! subscriber, or mistyped.
 
 use mpss_runtime::Random;
 use serde_json::json;
@@ -20,9 +20,9 @@ impl Living {
     pub(super) async fn scratch_a_card(&mut self, key: &str, random: &SeededRandom) {
         let mine = self.me.msisdn.clone();
         let pin = match random.below(20) {
-            // One that I had before.
+            // One of the subscriber's earlier cards.
             0..=2 if self.scratched > 0 => pin(&mine, u32::try_from(random.below(self.scratched.into())).unwrap_or(0)),
-            // A neighbour's: one that may be used, or about to be, or not printed yet.
+            // Another subscriber's card, which may be used, in use or not yet issued.
             3..=5 => {
                 let neighbour = &random.pick(&self.scene.people).msisdn;
                 pin(neighbour, u32::try_from(random.below(u64::from(self.scratched) + 1)).unwrap_or(0))

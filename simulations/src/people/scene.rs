@@ -9,13 +9,13 @@ use serde_json::{Value, json};
 use super::api_session::{Answer, ApiSession, Body, Question};
 use super::sp_signing;
 
-/// Everybody's first payment password.
+/// Initial payment password of all subscribers.
 pub(crate) const PASSWORD: &str = "482913";
 /// Price of every product, in fen.
 pub(super) const PRICE: i64 = 200;
 /// Opening balance of every subscriber, in fen.
 const ENDOWMENT: i64 = 20_000;
-/// Time an SP has to answer, in milliseconds.
+/// Time in which an SP must respond, in ms.
 const DELIVERY_DEADLINE_MS: u64 = 10_000;
 
 /// A product on sale.
@@ -29,16 +29,16 @@ pub struct Goods {
     pub scope: &'static str,
     /// Application type.
     pub application: Application,
-    /// A lottery of which bets are for a draw.
+    /// `true` for a lottery with draws.
     pub draws: bool,
 }
 
 /// A subscriber.
 #[derive(Debug, Clone)]
 pub struct Person {
-    /// The number.
+    /// The phone number.
     pub msisdn: String,
-    /// Home.
+    /// The home province.
     pub home: ProvinceId,
     /// The stored-value account.
     pub account: String,
@@ -47,7 +47,7 @@ pub struct Person {
 /// Products on sale, and subscribers.
 #[derive(Debug, Clone, Default)]
 pub struct Scene {
-    /// What is on sale. The first of each province and scope is the busiest.
+    /// Products on sale. The first of each province and scope is the busiest.
     pub goods: Vec<Goods>,
     /// Subscribers, province by province.
     pub people: Vec<Person>,
@@ -74,10 +74,10 @@ async fn must(
     if answer.is_done() { Ok(answer) } else { Err(format!("{province} {path}: {} {}", answer.status, answer.body)) }
 }
 
-/// Puts a product of an SP on sale; how the SP behaves is said by the first word of its name.
+/// Admits an SP and publishes its product. The first word of `name` selects the SP's behaviour.
 ///
 /// # Errors
-/// When it is refused; nothing is wrong yet when goods are set out.
+/// Returns an error if a request is refused or gets no response.
 pub async fn set_out(
     session: &ApiSession,
     province: ProvinceId,
@@ -100,10 +100,10 @@ pub async fn set_out(
     Ok(Goods { product, province, scope, application, draws: false })
 }
 
-/// Opens accounts for so many people of a province, each with an endowment, here or where the UPP keeps it.
+/// Opens and funds the virtual accounts of `people` subscribers of a province, here or at the UPP.
 ///
 /// # Errors
-/// When one is refused; nothing is wrong yet when people move in.
+/// Returns an error if a request is refused or gets no response.
 pub async fn move_in(
     session: &ApiSession,
     plan: &NumberPlan,

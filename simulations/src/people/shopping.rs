@@ -1,6 +1,5 @@
-//! Shoppers (购物): goods are sent to somebody. The SP says that they are on their way, some twice or by another
-//! carrier; buyers say that they are there, some before they were sent, some a neighbour's; and some want their
-//! money back, while it is sent or when it is there.
+//! Shipped products (购物). Shipments are reported, sometimes twice or with another carrier. Receipts are confirmed,
+//! sometimes early or by another subscriber. Some orders are returned during or after shipment.
 
 use mpss_domain::products::Application;
 use mpss_runtime::Random;
@@ -11,7 +10,7 @@ use super::flows::Flow;
 use super::subscriber_workload::Living;
 use crate::world::SeededRandom;
 
-/// Turns in which something new is bought, in parts of a million.
+/// Share of turns that make a purchase, per million.
 const BUYS: u32 = 400_000;
 
 impl Living {
@@ -28,7 +27,7 @@ impl Living {
         match random.below(10) {
             0..=2 => self.send_off(&bought, "顺丰", key).await,
             3 => {
-                // Two clerks at once, and not of one mind.
+                // Two concurrent reports, possibly with different carriers.
                 let other = *random.pick(&["顺丰", "邮政"]);
                 tokio::join!(self.send_off(&bought, "顺丰", key), self.send_off(&bought, other, &again));
             }
@@ -48,7 +47,7 @@ impl Living {
         }
     }
 
-    /// The SP says that goods are on their way.
+    /// Reports the shipment of an order.
     async fn send_off(&self, bought: &Bought, carrier: &str, key: &str) {
         let tracking = format!("T{}", &bought.order[1..12]);
         let body = json!({ "carrier": carrier, "tracking_number": tracking });
@@ -56,7 +55,7 @@ impl Living {
         self.change(Flow::Shopping, bought.serving, "POST", path, key, body).await;
     }
 
-    /// Somebody says that goods are there.
+    /// Confirms the receipt of an order as the subscriber `by`.
     async fn receive(&self, bought: &Bought, by: &str, key: &str) {
         let path = format!("/v1/orders/{}/receipt", bought.order);
         self.change(Flow::Shopping, bought.serving, "POST", path, key, json!({ "msisdn": by })).await;

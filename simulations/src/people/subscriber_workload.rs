@@ -1,5 +1,5 @@
-//! Workload of one subscriber: one thing after the other. Each turn draws from a source of its own, so that leaving a
-//! turn out, as the search for a smaller failing run does, changes nothing of what the others draw.
+//! The sequential workload of one subscriber. Each turn has its own source of randomness, so that `shrink` can omit a
+//! turn without affecting the others.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,15 +22,15 @@ use super::{Acknowledged, Read, mistakes};
 use crate::world::SeededRandom;
 use crate::world::clock::BEGIN_MS;
 
-/// The other password, for those who change theirs.
+/// The password that subscribers change to.
 const OTHER_PASSWORD: &str = "739164";
-/// Wrong passwords of somebody who does not give up.
+/// Number of wrong passwords from a subscriber who keeps guessing.
 const GUESSES: u32 = 6;
 /// The largest prize, in fen.
 const PRIZE_MAX: i64 = 2_000;
-/// What an SP puts into its prize pool at a time, in fen.
+/// Amount that an SP adds to its prize pool at a time, in fen.
 const FUND: i64 = 10_000;
-/// Purchases of a race.
+/// Number of concurrent purchases in the flow `racing`.
 const RACERS: usize = 4;
 
 /// Parameters of a subscriber's workload.
@@ -38,36 +38,36 @@ const RACERS: usize = 4;
 pub struct Rules {
     /// Weight of each flow.
     pub habits: Habits,
-    /// Shortest and longest pause between two things, in milliseconds.
+    /// Minimum and maximum pause between two turns, in ms.
     pub pause_ms: (u64, u64),
-    /// Requests that are sent twice, in parts of a million.
+    /// Share of requests that are sent twice, per million.
     pub twice: u32,
-    /// Purchases that go to the busiest SP, in parts of a million.
+    /// Share of purchases that go to the busiest SP, per million.
     pub hot: u32,
-    /// Only these turns are lived, when given: `13300046201:7`.
+    /// If given, only these turns are run, such as `13300046201:7`.
     pub only: Option<Arc<BTreeSet<String>>>,
 }
 
-/// Somebody in the middle of a life.
+/// The state of one subscriber's workload.
 pub(super) struct Living {
     pub(super) session: ApiSession,
     pub(super) me: Person,
     pub(super) scene: Arc<Scene>,
     pub(super) rules: Rules,
     pub(super) location: ProvinceId,
-    /// The payment password, as far as I know.
+    /// The payment password that the subscriber believes to be current.
     pub(super) password: &'static str,
-    /// Orders I can still change my mind about.
+    /// Orders that may be reversed or refunded.
     pub(super) bought: Vec<(ProvinceId, String)>,
-    /// Requests that have made orders: where, with which request id and body, and the order.
+    /// Province, idempotency key, body and order id of each successful purchase.
     pub(super) placed: Vec<(ProvinceId, String, Value, String)>,
-    /// Proofs that a node has had for my orders.
+    /// Proofs collected for the subscriber's evicted orders.
     pub(super) proofs: Vec<mpss_domain::cold::Proof>,
     /// SP of each order.
     sold_by: BTreeMap<String, String>,
-    /// The last order I placed: where, with which request id and body.
+    /// Province, idempotency key and body of the last purchase.
     last: Option<(ProvinceId, String, Value)>,
-    /// Accounts outside that I have: on the bill, on a card.
+    /// Whether the subscriber has a phone bill account, and a bank account.
     pub(super) outside: [bool; 2],
     /// Id of the card binding at the bank.
     pub(super) binding: Option<String>,
@@ -75,15 +75,15 @@ pub(super) struct Living {
     pub(super) cards: Vec<Bought>,
     /// Orders of tickets.
     pub(super) tickets: Vec<Bought>,
-    /// Orders that paid bills, with what was due, in fen.
+    /// Orders that paid bills, with the amount due in fen.
     pub(super) bills: Vec<(Bought, i64)>,
-    /// Orders of goods that are sent.
+    /// Orders of shipped products.
     pub(super) parcels: Vec<Bought>,
-    /// Recharge cards I have had.
+    /// Number of recharge cards used so far.
     pub(super) scratched: u32,
 }
 
-/// Lives until `until`.
+/// Runs one subscriber's workload until `until`.
 pub async fn live(session: ApiSession, me: Person, scene: Arc<Scene>, rules: Rules, until: Duration) {
     let random = session.country().random().named(&format!("life {}", me.msisdn));
     let clock = session.country().clock().clone();
@@ -155,7 +155,7 @@ impl Living {
                     "msisdn": self.me.msisdn, "product_id": self.goods(Flow::Local, random).product, "quantity": 1,
                     "account_kind": "virtual", "payment_password": "135792", "channel": "app",
                 });
-                // Some try on until they are locked out.
+                // Some keep guessing until the password is locked.
                 let tries = if random.happens(200_000) { GUESSES } else { 1 };
                 for guess in 0..tries {
                     let key = format!("{key}-{guess}");
@@ -220,12 +220,12 @@ impl Living {
         self.session.ask(&self.question(flow, province, "GET", path, "", Body::Nothing)).await;
     }
 
-    /// Requests about an account may be made anywhere; most are made at home.
+    /// Picks the province for an account request: usually the home province, sometimes the current one.
     pub(super) fn home_or_here(&self, random: &SeededRandom) -> ProvinceId {
         if random.happens(250_000) { self.location } else { self.me.home }
     }
 
-    /// Goes to another province, when there is one.
+    /// Moves to another province, if there is one.
     pub(super) fn travel(&mut self, random: &SeededRandom) {
         let provinces = &self.session.country().plan().provinces;
         let elsewhere = provinces.iter().copied().filter(|other| !other.is_national() && *other != self.me.home);
@@ -235,7 +235,7 @@ impl Living {
         }
     }
 
-    /// What I would buy. The first of each kind is the busiest.
+    /// Picks a product. The first of each kind is the busiest.
     pub(super) fn goods(&self, flow: Flow, random: &SeededRandom) -> Goods {
         self.goods_of(Application::Lottery, flow, random)
     }
@@ -271,17 +271,17 @@ impl Living {
     }
 
     async fn buy(&mut self, flow: Flow, key: &str, random: &SeededRandom) {
-        // Who wants what visitors are sold mostly goes there first.
+        // Usually, travel before buying a roaming product.
         if flow == Flow::Roaming && self.location == self.me.home && !random.happens(150_000) {
             self.travel(random);
         }
         let goods = self.goods(flow, random);
-        // National goods are asked for wherever one is, everything else where it is sold.
+        // National products are ordered in the current province, all others in the selling province.
         let asked = if flow == Flow::National { self.location } else { goods.province };
         let body = self.order(&goods, if random.happens(100_000) { 3 } else { 1 });
         let Some(first) = self.place(flow, asked, key, &body).await else { return };
         self.last = Some((asked, key.to_owned(), body.clone()));
-        // Some press the button twice.
+        // Occasionally, a duplicate request.
         if random.happens(self.rules.twice)
             && let Some(again) = self.change(flow, asked, "POST", "/v1/orders".to_owned(), key, body).await
             && again.text("order_id") != first
@@ -291,7 +291,7 @@ impl Living {
         }
     }
 
-    /// Buys some of a kind of goods: at home, where I am, or of the whole nation's. Some press the button twice.
+    /// Buys a local, roaming or national product of an application, and sometimes repeats the request.
     pub(super) async fn buy_some(
         &mut self,
         (flow, application): (Flow, Application),
@@ -341,7 +341,7 @@ impl Living {
         Some(id)
     }
 
-    /// Several phones of one family at once: limits and balances must hold.
+    /// Makes concurrent purchases, under which limits and balances must hold.
     async fn race(&mut self, key: &str, random: &SeededRandom) {
         let goods = self.goods(Flow::Local, random);
         let body = self.order(&goods, u32::try_from(random.between(1, 5)).unwrap_or(1));
@@ -357,7 +357,7 @@ impl Living {
         }
     }
 
-    /// Buys where another province has to pay, and calls the service desk while it is asked to.
+    /// Makes a roaming purchase and has customer service reverse it during the payment.
     async fn reconsider(&mut self, key: &str, random: &SeededRandom) {
         if self.location == self.me.home {
             self.travel(random);
@@ -371,7 +371,7 @@ impl Living {
 
     async fn send_money(&mut self, key: &str, random: &SeededRandom) {
         let payee = random.pick(&self.scene.people).msisdn.clone();
-        // Some mistype the number; nobody answers to it.
+        // Occasionally, a number without an account.
         let payee = if random.happens(60_000) { format!("{}000", &payee[..8]) } else { payee };
         let body = json!({
             "payer_msisdn": self.me.msisdn, "payee_msisdn": payee, "amount": yuan(PRICE / 2),
@@ -434,7 +434,7 @@ impl Living {
         }
     }
 
-    /// Whoever does not know what became of a change of password finds out by using one.
+    /// Switches to the other password after a refusal, because a password change may have had an unknown outcome.
     pub(super) fn learn(&mut self, answer: &Answer) {
         if answer.text("code") == "wrong_password" {
             self.password = if self.password == PASSWORD { OTHER_PASSWORD } else { PASSWORD };
@@ -485,8 +485,7 @@ impl Living {
         Some(answer)
     }
 
-    /// One of my bets has won, or so the SP says: it gives a prize, now and then twice or under two
-    /// numbers, for a bet that may have been undone meanwhile.
+    /// Awards a prize for one of the subscriber's bets; sometimes twice, under two references, or for a reversed bet.
     async fn win(&mut self, key: &str, random: &SeededRandom) {
         if self.bought.is_empty() {
             return;
@@ -501,7 +500,7 @@ impl Living {
                 "account_kind": kind,
             })
         };
-        // Some prizes are taxed, and of the larger ones two decide: whoever wins first has the rules set.
+        // Sets a policy under which some prizes are taxed and large ones need approval.
         if random.happens(200_000) {
             let rules = json!({
                 "version": 1, "tax_free_up_to": yuan(PRIZE_MAX / 2), "tax_ppm": 200_000,
@@ -518,7 +517,7 @@ impl Living {
             self.change(Flow::Award, serving, "POST", pool, &format!("{key}-fund"), fund).await;
             asked = self.change(Flow::Award, serving, "POST", path(), &format!("{key}-again"), body(key)).await;
         }
-        // The same file again, or the same bet under another number.
+        // The same award again, or the same bet under another reference.
         if random.happens(self.rules.twice * 3) {
             let number = if random.happens(500_000) { key.to_owned() } else { format!("{key}-b") };
             self.change(Flow::Award, serving, "POST", path(), &format!("{key}-twice"), body(&number)).await;
@@ -533,7 +532,7 @@ impl Living {
         }
     }
 
-    /// Another request under a request id that was used: refused, and nothing moves.
+    /// Reuses an idempotency key with other content, which must be refused.
     async fn conflict(&mut self) {
         let Some((asked, key, mut body)) = self.last.clone() else { return };
         body["quantity"] = json!(7);
@@ -546,7 +545,7 @@ impl Living {
     }
 }
 
-/// A moment of the run, in business time since it began, as the interface writes it.
+/// Formats business time since the start of the run as RFC 3339.
 pub(crate) fn rfc3339(elapsed_ms: u64) -> String {
     let at = jiff::Timestamp::from_millisecond(BEGIN_MS.saturating_add_unsigned(elapsed_ms));
     format!("{:.3}", at.expect("a run ends within years"))
@@ -557,7 +556,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_moment_is_written_as_the_interface_wants_it() {
+    fn elapsed_time_is_formatted_as_rfc3339() {
         assert_eq!(rfc3339(0), "2026-01-05T02:00:00.000Z");
         assert_eq!(rfc3339(3_723_045), "2026-01-05T03:02:03.045Z");
     }

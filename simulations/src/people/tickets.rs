@@ -1,5 +1,4 @@
-//! Holders of tickets: they go through gates, show one ticket at two gates, and want the money of some
-//! back before they used them, after, or while they stand at the gate.
+//! Tickets: holders present them at one or two gates, and request refunds before, during or after the check.
 
 use mpss_domain::fulfilment::tickets::TicketId;
 use mpss_domain::products::Application;
@@ -11,9 +10,9 @@ use super::gate::Gate;
 use super::subscriber_workload::Living;
 use crate::world::SeededRandom;
 
-/// Turns in which something new is bought, in parts of a million.
+/// Share of turns that make a purchase, per million.
 const BUYS: u32 = 400_000;
-/// Checks that are remembered by their request id too, in parts of a million.
+/// Share of checks that carry an idempotency key, per million.
 const REMEMBERED: u32 = 500_000;
 
 impl Living {
@@ -28,7 +27,7 @@ impl Living {
         }
         let bought = random.pick(&self.tickets).clone();
         let place = u32::try_from(random.between(1, u64::from(bought.quantity))).unwrap_or(1);
-        // Some are made up.
+        // Occasionally, a ticket that does not exist.
         let place = if random.happens(20_000) { bought.quantity + 1 } else { place };
         let remembered = random.happens(REMEMBERED);
         let gate = |name: &str| self.gate(&bought, place, format!("{key}-{name}"), remembered);
@@ -36,7 +35,7 @@ impl Living {
         match random.below(10) {
             0..=1 => {
                 east.check(random).await;
-                // The same request once more is answered the same.
+                // A repeated request must get the same response.
                 east.check(random).await;
             }
             2..=3 => {

@@ -1,6 +1,5 @@
-//! Buyers at the platform of unified payments (UPP): they order there and type their payment password, the UPP
-//! has the province pay and its own SP deliver. Some orders are asked for twice at once, some are called off
-//! before they come or while nobody knows, some are refused by the SP, some given back in part.
+//! Purchases at the UPP, which requests the payment from a province and has its own SP deliver. Some orders are
+//! requested twice concurrently, reversed before they arrive or while in doubt, refused by the SP, or partly refunded.
 
 use std::time::Duration;
 
@@ -16,26 +15,26 @@ use crate::world::SeededRandom;
 
 /// The largest order, in fen.
 const AMOUNT_MAX: u64 = 600;
-/// How often the UPP begins anew to ask for what it must have: until long after everything has ended.
+/// Maximum number of retry rounds of the UPP; enough to outlast all faults.
 const ROUNDS: u32 = 60;
-/// Pause before it begins anew.
+/// Pause between two rounds.
 const PAUSE: Duration = Duration::from_secs(5);
-/// How long its SP takes to deliver, or to refuse, in milliseconds.
+/// Time that the UPP's SP takes to deliver or refuse, in ms.
 const DELIVERY_MS: u64 = 3_000;
 
-/// Refusals that tell of a race inside the country and not of the order.
+/// Transient refusals, which decide nothing about the order.
 const UNDECIDED: [&str; 3] = ["not_home", "not_yet", "password_changed"];
 
 /// What the UPP does with an order once it is paid.
 #[derive(Clone, Copy)]
 enum Fate {
-    /// It is delivered.
+    /// The order is delivered.
     Delivered,
-    /// It is delivered, and so much of the money comes back later.
+    /// The order is delivered, and this amount in fen is refunded later.
     Returned(i64),
     /// The SP refuses, and the order is reversed.
     Refused,
-    /// Nobody says anything.
+    /// The SP never responds.
     Silence,
 }
 
@@ -61,14 +60,14 @@ impl Living {
             _ => Fate::Silence,
         };
         match random.below(20) {
-            // It is called off while it is on its way.
+            // The reversal races with the payment request.
             0 | 1 => {
                 let pay = self.pay(asked, key, &order);
                 let undo = self.undo(self.near_the_upp(random), &number, key);
                 tokio::join!(pay, undo);
                 return;
             }
-            // Two clerks, or two machines of the UPP, ask for it at once.
+            // Two concurrent requests for the same order.
             2 | 3 => {
                 let (other, again) = (self.near_the_upp(random), format!("{key}-again"));
                 tokio::join!(self.pay(asked, key, &order), self.pay(other, &again, &order));
@@ -77,15 +76,15 @@ impl Living {
         }
         match self.session.country().rails().upp().heard(&number) {
             Heard::Paid => self.deliver(asked, &number, key, fate, random).await,
-            // Some can not wait to be told.
+            // Sometimes the UPP reverses a pending payment.
             Heard::Pending if random.happens(300_000) => self.undo(asked, &number, key).await,
-            // Nobody has said anything: it must not be paid any more.
+            // Without a response, the order must not be paid later.
             Heard::Nothing => self.undo(asked, &number, key).await,
             Heard::Pending | Heard::Declined | Heard::Reversed => {}
         }
     }
 
-    /// The UPP asks the national platform, or the payer's home, or whoever it thinks of.
+    /// Picks the province that the UPP calls: the national platform, the payer's home or any other.
     fn near_the_upp(&self, random: &SeededRandom) -> ProvinceId {
         match random.below(4) {
             0 | 1 => ProvinceId::NATIONAL,
@@ -102,7 +101,7 @@ impl Living {
         self.session.country().rails().upp().hear(number, heard_of(&answer));
     }
 
-    /// Asks until there is an answer that will be the same tomorrow.
+    /// Retries until the response is final.
     async fn ask_until_told(&self, asked: ProvinceId, path: String, key: &str, body: Value) -> Option<Answer> {
         let question = self.question(Flow::Upp, asked, "POST", path, key, Body::Signed(UPP_KEY, body));
         for _ in 0..ROUNDS {
@@ -121,7 +120,7 @@ impl Living {
         });
         let path = format!("/v1/upp/payments/{number}/reversal");
         let told = self.ask_until_told(asked, path, &format!("{key}-undo"), body).await;
-        // Who refuses that says that nothing is there, and nothing will be.
+        // A refused reversal means that no payment exists or ever will.
         let heard = told.map_or(Heard::Nothing, |told| if told.is_done() { Heard::Reversed } else { Heard::Declined });
         self.session.country().rails().upp().hear(number, heard);
     }
@@ -154,7 +153,7 @@ fn heard_of(answer: &Answer) -> Heard {
         201 => Heard::Paid,
         202 => Heard::Pending,
         _ if answer.text("code") == "already_reversed" => Heard::Reversed,
-        // Whoever says this has decided nothing; an earlier try may have been paid.
+        // A transient refusal decides nothing; an earlier attempt may have been paid.
         _ if UNDECIDED.contains(&answer.text("code").as_str()) => Heard::Nothing,
         _ => Heard::Declined,
     }

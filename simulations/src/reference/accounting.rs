@@ -1,5 +1,5 @@
-//! What the reference leaves to the properties of accounting: its records and postings, and the commands by which a leader closes
-//! a day. It follows them, so that it can go on comparing trade: the places of records, and the books.
+//! Accounting and audit records, which the model does not check. It tracks their offsets in the journal and their
+//! postings, so that it can still compare the trade records.
 
 use mpss_domain::JournalRecord;
 use mpss_domain::state::journal::{JournalBody, PostingReason};
@@ -7,7 +7,7 @@ use mpss_domain::state::journal::{JournalBody, PostingReason};
 use super::Reference;
 
 impl Reference {
-    /// Notes the places that accounting has taken in an entry's journal; gives the records of trade.
+    /// Notes the offsets of the unmodelled records in an entry's journal, and returns the trade records.
     pub(super) fn follow_accounting(&mut self, journal: &[JournalRecord]) -> Vec<JournalRecord> {
         self.taken_places.clear();
         let mut of_trade = Vec::with_capacity(journal.len());
@@ -33,7 +33,7 @@ impl Reference {
         of_trade
     }
 
-    /// The place of the next record of trade.
+    /// Returns the offset of the next trade record.
     pub(super) fn next_place(&self) -> usize {
         self.taken_places.iter().fold(self.records.len(), |place, taken| place + usize::from(*taken <= place))
     }

@@ -23,15 +23,15 @@ pub(super) struct Person {
     pub(super) verifier: PasswordVerifier,
     /// Version of the current password; rises with every change.
     pub(super) version: u32,
-    /// Wrong passwords of the day they were last counted on, since the last lock.
+    /// Times of the wrong passwords on the most recent day that had any, since the last lock.
     pub(super) wrong: Vec<LogTime>,
     pub(super) locked_until: LogTime,
-    /// Every account there has been, oldest first.
+    /// All accounts, including closed ones, oldest first.
     pub(super) accounts: Vec<AccountId>,
 }
 
 impl Reference {
-    /// Number, kind, the account exists, the password of who has one, limits.
+    /// Checks, in order: number, account kind, no existing account, an existing subscriber's password, limits.
     pub(super) fn open_account(&mut self, verb: &Verb) -> Result<Outcome, Refusal> {
         let Verb::OpenAccount(command::OpenAccount {
             msisdn,
@@ -59,7 +59,7 @@ impl Reference {
             let newest = *person.accounts.last().expect("a subscriber has had an account");
             self.check_password(msisdn, newest, *verdict)?;
         }
-        // Whoever opens an account says nothing of who they are.
+        // Opening an account does not verify the subscriber's identity.
         let tier = match self.people.get(&msisdn) {
             Some(person) => person.tier,
             None if *tier == Tier::Full => Tier::Basic,
@@ -95,7 +95,7 @@ impl Reference {
         Ok(self.view(id, Money::ZERO))
     }
 
-    /// The account, the password, the status, the limits. Only one in use is changed.
+    /// Checks, in order: account, password, active status, limits.
     pub(super) fn change_account(
         &mut self,
         id: AccountId,
@@ -128,8 +128,8 @@ impl Reference {
         Ok(self.view(id, Money::ZERO))
     }
 
-    /// The account, the password, the status (a closed one only when money came back to it), open
-    /// orders, the balance, what of it was no cash.
+    /// Checks, in order: account, password, status (a closed account only if money has returned to it), open orders,
+    /// balance, non-cash balance.
     pub(super) fn close_account(
         &mut self,
         id: AccountId,
@@ -175,7 +175,7 @@ impl Reference {
         Ok(self.view(id, cash))
     }
 
-    /// The account, the password, the status, the date.
+    /// Checks, in order: account, password, status, date.
     pub(super) fn freeze_account(
         &mut self,
         id: AccountId,
@@ -200,7 +200,7 @@ impl Reference {
         Ok(self.view(id, Money::ZERO))
     }
 
-    /// The account, the password, the account is not frozen.
+    /// Checks, in order: account, password, frozen status.
     pub(super) fn unfreeze_account(&mut self, id: AccountId, verdict: PasswordVerdict) -> Result<Outcome, Refusal> {
         self.owner(id, verdict)?;
         if !matches!(self.wallets[&id].status, AccountStatus::Frozen { .. }) {
@@ -210,7 +210,7 @@ impl Reference {
         Ok(self.view(id, Money::ZERO))
     }
 
-    /// By the subscriber, or on its date.
+    /// Unfreezes an account, on request or at its end date.
     pub(super) fn thaw(&mut self, id: AccountId) {
         let wallet = self.wallets.get_mut(&id).expect("what is frozen is an account");
         wallet.status = AccountStatus::Active;
@@ -220,7 +220,7 @@ impl Reference {
         self.text(msisdn, SmsText::AccountThawed { kind });
     }
 
-    /// The amount, the account, its status, its kind, the number, the ceiling.
+    /// Checks, in order: amount, account, status, kind, number, balance limit.
     pub(super) fn top_up(&mut self, id: AccountId, amount: Money, agent: &str) -> Result<Outcome, Refusal> {
         check_amount(amount)?;
         let wallet = self.wallets.get(&id).ok_or(Refusal::AccountNotFound)?;
@@ -242,7 +242,7 @@ impl Reference {
         Ok(Outcome::ToppedUp { top_up, account: id, amount, balance })
     }
 
-    /// New money only: what comes back always lands.
+    /// The balance limit applies only to new money; returned money is always credited.
     pub(super) fn would_be_too_full(&self, id: AccountId, more: Money) -> bool {
         let wallet = &self.wallets[&id];
         let tier = self.people[&wallet.msisdn].tier;
@@ -254,7 +254,7 @@ impl Reference {
         accounts.iter().rev().copied().find(|id| self.wallets[id].kind == kind)
     }
 
-    /// Orders and transfers that are not final and use the account.
+    /// Returns the number of unfinished orders and transfers that use the account.
     pub(super) fn open_orders(&self, id: AccountId) -> u32 {
         let delivering = self.waiting.iter().map(|order| &self.orders[order]).filter(|order| {
             let payment = self.payments.get(&order.payment);
@@ -268,7 +268,7 @@ impl Reference {
         self.record_of_account(id, JournalBody::AccountChanged { account: id, change });
     }
 
-    /// The account as it is now; what was used is told for today.
+    /// Returns the account's current view, with today's usage.
     fn view(&self, id: AccountId, paid_out: Money) -> Outcome {
         let account = self.wallets[&id].row(id, day_of(self.now), self.open_orders(id));
         Outcome::Account(Box::new(AccountView { account, paid_out }))
@@ -279,7 +279,7 @@ impl Reference {
     }
 }
 
-/// May the account take part in anything new?
+/// Checks that the account is active.
 pub(super) fn check_in_use(wallet: &Wallet) -> Result<(), Refusal> {
     match wallet.status {
         AccountStatus::Active => Ok(()),
@@ -289,7 +289,7 @@ pub(super) fn check_in_use(wallet: &Wallet) -> Result<(), Refusal> {
     }
 }
 
-/// Possible in themselves first, then under the ceilings.
+/// Checks that the limits are consistent, then that they are within the maximums.
 fn check_limits(per_payment: Money, daily: Money, ceilings: &Ceilings) -> Result<(), Refusal> {
     if per_payment <= Money::ZERO || daily < per_payment {
         return Err(Refusal::InvalidLimit);
@@ -300,7 +300,7 @@ fn check_limits(per_payment: Money, daily: Money, ceilings: &Ceilings) -> Result
     Ok(())
 }
 
-/// Two digits of province, ten of serial number, one check digit after Luhn.
+/// Two digits of province, ten of serial number, and a Luhn check digit.
 fn customer_code(province: u8, serial: u64) -> u64 {
     let body = format!("{province:02}{:010}", serial % 10_000_000_000);
     let weighed = body.bytes().rev().enumerate().map(|(place, digit)| {

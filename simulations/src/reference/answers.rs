@@ -1,14 +1,14 @@
-//! Idempotency: the same request gets the same answer (product §4): within the window of log time, and what is keyed on
-//! an order as long as the order is kept.
+//! Idempotency (product §4): a repeated request gets the same reply within the duplicate window, or for as long as its
+//! order is retained.
 //!
-//! How long after the window an answer is still known is left open, up to [`GRAIN_MS`]: there the
-//! real one is followed, and only there.
+//! The specification lets a reply outlive the window by up to [`GRAIN_MS`]. In that period the model follows the real
+//! state machine.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use mpss_domain::{LogTime, OrderId, Outcome, Refusal, Reply, Request};
 
-/// Answers are repeated for the window and up to a day more, then forgotten.
+/// Time after the window within which a reply is pruned, in ms.
 const GRAIN_MS: u64 = 24 * 3_600_000;
 
 #[derive(Debug, Clone)]
@@ -20,7 +20,7 @@ struct First {
 }
 
 impl First {
-    /// Could this be why the request was answered so?
+    /// Returns `true` if `found` is what this stored reply would produce.
     fn explains(&self, request: Request, found: &Reply) -> bool {
         if self.content == request.content {
             found.replayed && found.index == self.index
@@ -30,19 +30,18 @@ impl First {
     }
 }
 
-/// First answers.
+/// First replies, by request id.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Answers {
     by_key: BTreeMap<u128, First>,
-    /// The keys in the order they were remembered.
+    /// The keys in insertion order.
     keys: VecDeque<(LogTime, u128)>,
     by_order: BTreeMap<(OrderId, u128), First>,
-    /// The window has ended for whatever was answered before this. It never goes back: a window that
-    /// is made longer brings nothing back.
+    /// The window has ended for replies before this time. It never decreases, even if the window is lengthened.
     ended_before: LogTime,
 }
 
-/// Recorded answer to a request id.
+/// Result of looking up a request id.
 pub(super) enum Known {
     Nothing,
     Same(Outcome, u64),
@@ -50,7 +49,7 @@ pub(super) enum Known {
 }
 
 impl Answers {
-    /// A log entry begins.
+    /// Advances the time at the start of a log entry.
     pub(super) fn time_is(&mut self, now: LogTime, window_ms: u64) {
         self.ended_before = self.ended_before.max(LogTime(now.0.saturating_sub(window_ms)));
         while let Some(&(at, key)) = self.keys.front()
@@ -64,7 +63,7 @@ impl Answers {
     }
 
     pub(super) fn look_up(&mut self, request: Request, order: Option<OrderId>, found: &Reply) -> Known {
-        // After the window it is known exactly when the reply shows it.
+        // After the window, the real reply decides whether the request is still known.
         let over = |first: &First| first.at < self.ended_before;
         if self.by_key.get(&request.key).is_some_and(|first| over(first) && !first.explains(request, found)) {
             self.by_key.remove(&request.key);
@@ -77,7 +76,7 @@ impl Answers {
         }
     }
 
-    /// `order` is the order the request is keyed on, when there is such an order.
+    /// Stores a reply. `order` is the existing order that the request refers to, if any.
     pub(super) fn remember(
         &mut self,
         request: Request,
@@ -102,7 +101,7 @@ impl Answers {
     }
 }
 
-/// Does this reply show that its request was known?
+/// Returns `true` if the reply shows that its request id was known.
 pub(super) fn still_known(found: &Reply) -> bool {
     found.replayed || found.outcome == Outcome::Refused(Refusal::DuplicateRequest)
 }

@@ -1,5 +1,4 @@
-//! Limits of bill payments, and which go without the password (product §3): sums over all payments for bills that
-//! stand.
+//! Limits of bill payments, including password-free ones (product §3), computed as sums over all active bill payments.
 
 use std::collections::BTreeMap;
 
@@ -11,11 +10,11 @@ use super::days::day_of;
 use super::difference::same;
 use super::payments::Decision;
 
-/// How a payment was authorised by the payer.
+/// How the payer authorised a payment.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum By {
     Password(PasswordVerdict),
-    /// It is a customer's bill; the password may be missing.
+    /// A customer's bill, with or without a password.
     Bill(Option<BillCustomer>, Option<PasswordVerdict>),
 }
 
@@ -28,7 +27,7 @@ pub(super) struct OfBill {
     password: Option<u32>,
 }
 
-/// The rules, and when a subscriber last paid for a customer with which password.
+/// The bill policy, and each subscriber's last password-authorised payment per customer.
 #[derive(Debug, Clone, Default)]
 pub(super) struct BillRules {
     policy: BillPolicy,
@@ -44,7 +43,7 @@ impl Reference {
         Ok(Outcome::Done)
     }
 
-    /// Bills of today that stand, as far as they are wanted.
+    /// Sums today's active bill payments that match `wanted`.
     fn bills_today(&self, wanted: impl Fn(&Decision, OfBill) -> bool) -> Money {
         let today = day_of(self.now);
         let stand = self
@@ -95,7 +94,7 @@ impl Reference {
         }
     }
 
-    /// Whoever has paid with the password is known for this customer.
+    /// Remembers the customer if the bill was paid with the password.
     pub(super) fn know_customer(&mut self, msisdn: Msisdn, bill: OfBill) {
         let (Some(customer), Some(version)) = (bill.customer, bill.password) else { return };
         let known = self.bills.known.entry(msisdn).or_default();

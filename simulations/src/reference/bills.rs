@@ -1,4 +1,4 @@
-//! Bills (缴费; product §3): a bill is paid once. Who has it is found by asking every order.
+//! Bills (缴费; product §3). A bill is paid once; its payer is found by scanning all orders.
 
 use mpss_domain::base::ids::BillNumber;
 use mpss_domain::fulfilment::bills::Bill;
@@ -10,12 +10,12 @@ use super::difference::same;
 use super::orders::Sale;
 
 impl Sale {
-    /// Its bill is paid or being paid, as far as it goes.
+    /// Returns `true` if the order has paid or is paying its bill.
     fn has_its_bill(&self) -> bool {
         !matches!(self.status(), OrderStatus::Declined | OrderStatus::Reversed | OrderStatus::Refunded)
     }
 
-    /// A bill goes back whole.
+    /// A bill is refunded in full or not at all.
     pub(super) fn check_whole_bill(&self, amount: Money) -> Result<(), Refusal> {
         let part = self.bill.is_some() && amount != self.amount;
         if part { Err(Refusal::WholePiecesOnly) } else { Ok(()) }
@@ -23,7 +23,7 @@ impl Sale {
 }
 
 impl Reference {
-    /// Since bills are known, what is for bills is sold for bills alone, and one is for one order.
+    /// A bill product requires a bill, and a bill belongs to at most one order.
     pub(super) fn check_bill(&self, terms: &Terms, bill: Option<Bill>) -> Result<(), Refusal> {
         let is_for_bills = terms.application == Application::BillPayment;
         let Some(bill) = bill else {
@@ -44,7 +44,7 @@ impl Reference {
         self.orders.iter().find(|(_, sale)| of_bill(sale) && sale.has_its_bill()).map(|(id, _)| *id)
     }
 
-    /// The order that had the bill may be forgotten, and is if the real one did not refuse for its sake.
+    /// Prunes the bill's earlier order if it may be pruned and the real state machine did not refuse because of it.
     pub(super) fn settle_forgotten_bill(&mut self, purchase: &Purchase, bill: Bill, found: &Outcome) {
         let in_the_way = self.check_deal(purchase, (Some(bill), None)).err();
         let not_asked = *found == Outcome::Refused(Refusal::DuplicateRequest);

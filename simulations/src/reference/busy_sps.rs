@@ -1,15 +1,15 @@
-//! SPs that have more to deliver than they can (product §5, 6.3.1). How fast one is the product measures by itself; here stands
-//! what holds however it does so: nobody is refused while few orders wait.
+//! Admission control for overloaded SPs (product §5, 6.3.1). The model does not estimate throughput; it only requires
+//! that no order is refused while few are waiting.
 
 use mpss_domain::{OrderStatus, ProductId, Verb};
 
 use super::Reference;
 
-/// Orders that any SP may have waiting.
+/// Number of waiting orders below which no order is refused.
 const ALWAYS_ADMITTED: usize = 64;
 
 impl Reference {
-    /// A purchase may be refused because its SP is busy.
+    /// Returns `true` if a purchase may be refused with `sp_busy`.
     pub(super) fn may_be_busy(&self, verb: &Verb) -> bool {
         let Some(sp) = bought(verb).and_then(|product| self.terms_of(product)).map(|terms| terms.sp) else {
             return false;

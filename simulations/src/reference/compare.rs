@@ -1,4 +1,4 @@
-//! Comparison of the real state with the reference model at rest: rows, texts, books.
+//! Compares the final state with the reference model: rows, effects and ledger.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use super::accounts::Person;
 use super::days::day_of;
 use super::difference::same;
 
-/// Names each field of two rows in which they differ.
+/// Reports each field in which two rows differ.
 macro_rules! differing {
     ($out:expr, $whose:expr, $expected:expr, $found:expr, [$($field:ident),* $(,)?]) => {
         $(if $expected.$field != $found.$field {
@@ -22,10 +22,10 @@ macro_rules! differing {
 }
 
 impl Reference {
-    /// Everything in which a real state differs from this reference, each as one sentence.
+    /// Describes each difference between `state` and this model.
     ///
-    /// What the state does not show is not compared: remembered requests (their answers are, when they
-    /// are asked again) and transfers from elsewhere that the reference does not know.
+    /// Stored replies are compared only when a request is repeated. Incoming transfers that the model does not know are
+    /// not compared.
     #[must_use]
     pub fn compare(&self, state: &State) -> Vec<String> {
         let mut out = Vec::new();
@@ -76,7 +76,7 @@ impl Reference {
         if person.verifier != credential.verifier {
             out.push(format!("{who}: the password's verifier is another one"));
         }
-        // What was counted on a day that is over says nothing any more, nor does a lock that has ended.
+        // Failures of past days and expired locks are irrelevant.
         let wrong = person.wrong.iter().filter(|at| day_of(**at) == today).count();
         let counted = if credential.failures_day == today { usize::from(credential.failures) } else { 0 };
         same(out, format!("{who}: wrong passwords today"), &wrong, &counted);
@@ -202,7 +202,7 @@ impl Reference {
         }
     }
 
-    /// As multisets: what has to be done, and from when on; then under which number.
+    /// Compares the effects as multisets, then their ids.
     fn compare_effects(&self, state: &State, out: &mut Vec<String>) {
         let mut expected: Vec<&EffectRow> = self.outbox.told.values().chain(self.outbox.asked.values()).collect();
         expected.sort_unstable_by_key(|row| row.id);
@@ -228,7 +228,7 @@ impl Reference {
         }
     }
 
-    /// Nothing that ends by itself may be without a timer.
+    /// Checks that the earliest deadline has a timer.
     fn compare_timers(&self, state: &State, out: &mut Vec<String>) {
         let Some((due, what)) = self.deadlines().min() else { return };
         if state.next_timer().is_none_or(|next| next > due) {

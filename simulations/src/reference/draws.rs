@@ -1,4 +1,4 @@
-//! Lottery draws (期次; product §3): a bet is for the draw that is open when it is taken.
+//! Lottery draws (期次; product §3). A bet belongs to the draw that is open when it is placed.
 
 use mpss_domain::fulfilment::lottery::Draw;
 use mpss_domain::products::{Application, Terms};
@@ -9,7 +9,7 @@ use super::difference::same;
 use super::orders::Sale;
 
 impl Reference {
-    /// The product; no lottery; a close that is over.
+    /// Checks, in order: product, lottery application, closing time in the future.
     pub(super) fn set_draw(&mut self, product: ProductId, draw: Draw) -> Result<Outcome, Refusal> {
         let terms = self.listed_goods(product).map(|product| product.versions[product.versions.len() - 1].clone())?;
         if terms.application != Application::Lottery {
@@ -23,7 +23,7 @@ impl Reference {
         Ok(Outcome::Product(product))
     }
 
-    /// Only what is a lottery now is a bet.
+    /// Returns the open draw if the product is currently a lottery.
     pub(super) fn open_draw(&self, product: ProductId, terms: &Terms) -> Result<Option<Draw>, Refusal> {
         let Some(draw) = self.draws.get(&product).filter(|_| terms.application == Application::Lottery) else {
             return Ok(None);
@@ -31,13 +31,13 @@ impl Reference {
         if self.now < draw.closes_at { Ok(Some(*draw)) } else { Err(Refusal::DrawClosed) }
     }
 
-    /// A bet that can win is not taken back.
+    /// A bet cannot be returned after its draw has closed.
     pub(super) fn check_not_at_stake(&self, sale: &Sale) -> Result<(), Refusal> {
         let drawn = self.closes_at(sale).is_some_and(|closes_at| self.now >= closes_at);
         if drawn { Err(Refusal::DrawClosed) } else { Ok(()) }
     }
 
-    /// The SP may have moved the draw since the bet was taken.
+    /// Returns the current closing time of a bet's draw, which the SP may have moved.
     pub(super) fn closes_at(&self, sale: &Sale) -> Option<LogTime> {
         let draw = sale.draw?;
         let moved = self.closing.get(&(sale.product.id, draw.id));

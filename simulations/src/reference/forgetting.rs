@@ -1,10 +1,9 @@
-//! Data retention: what has ended is kept for the retention period, and what other provinces may still ask about thirty
-//! days more (product §7).
+//! Data retention (product §7): final rows are kept for the retention period, and rows that other provinces may refer
+//! to for thirty days more.
 //!
-//! The specification does not say at which tick a row goes. So a row that *may* have been forgotten is
-//! forgotten here when the real one shows that it has none, and not before; what *must* have been
-//! forgotten goes at the end of a sweep. What is forgotten must never be taken for new: whatever is
-//! as old as that is refused as too old.
+//! The specification does not say at which tick a row is pruned. The model prunes a row that *may* be pruned when the
+//! real state machine shows that it is missing, and a row that *must* be pruned at the end of a sweep. A pruned id is
+//! never treated as new: any id of that age is refused as too old.
 
 use mpss_domain::command;
 use std::collections::BTreeSet;
@@ -16,30 +15,30 @@ use mpss_domain::{JournalRecord, LogTime, OrderId, OrderStatus, Outcome, Payment
 
 use super::Reference;
 
-/// A refund or reversal that was stored and forwarded finds its payment for so much longer.
+/// Additional retention of payments, for refunds and reversals that are stored and forwarded, in ms.
 const FORWARDING_MS: u64 = 30 * 86_400_000;
 
-/// The real one looks for what is old once a minute.
+/// Interval between the real state machine's scans for old rows, in ms.
 const LOOKS_EVERY_MS: u64 = 60_000;
 
-/// And at so many rows of each kind at a time.
+/// Rows of each kind per scan.
 const LOOKS_AT: usize = 512;
 
-/// How far forgetting may have come, and how far it must have come.
+/// The limits of what may have been pruned and what must have been.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Forgetting {
-    /// Orders that ended before this may be gone.
+    /// Orders that became final before this time may be pruned.
     orders_before: LogTime,
-    /// Payments and transfers before this may be gone.
+    /// Payments and transfers before this time may be pruned.
     others_before: LogTime,
-    /// The newest payment or transfer that is known to be gone.
+    /// Issue time of the newest payment or transfer that is known to be pruned.
     newest_gone: Option<LogTime>,
-    /// Whether the last answer that hung on it was that the identity is too old.
+    /// `true` if the real state machine refused the current command as too old.
     told_too_old: bool,
     sweep: Option<Sweep>,
 }
 
-/// The time in which the real one must come across everything that was old when it began.
+/// A period in which the real state machine must scan every row that was old at its start.
 #[derive(Debug, Clone)]
 struct Sweep {
     began_at: LogTime,
@@ -47,19 +46,19 @@ struct Sweep {
     others_before: LogTime,
     looks: usize,
     looked_at: LogTime,
-    /// Orders that were seen to be gone since it began: their payments may have been passed by.
+    /// Orders pruned during this sweep. The scan may already have passed their payments.
     orders_gone: BTreeSet<OrderId>,
 }
 
 impl Forgetting {
-    /// What was old under the rules before may be kept under those now.
+    /// Restarts the sweep, because a new policy may retain rows longer.
     pub(super) fn rules_changed(&mut self) {
         self.sweep = None;
     }
 }
 
 impl Reference {
-    /// Follows the real one where it has forgotten what it may forget.
+    /// Prunes the rows that the real reply shows to be pruned, if that is permitted.
     pub(super) fn settle_what_was_forgotten(&mut self, verb: &Verb, found: &Reply, journal: &[JournalRecord]) {
         let refused = |refusal| !found.replayed && found.outcome == Outcome::Refused(refusal);
         self.forgetting.told_too_old = refused(Refusal::RequestTooOld);
@@ -117,7 +116,7 @@ impl Reference {
         }
     }
 
-    /// An acceptance of a reversed order that is still kept leaves a line, the first time.
+    /// The first late acceptance of a reversed order leaves a record, unless the order is pruned.
     fn settle_late_acceptances(&mut self, answers: &[(OrderId, bool)], journal: &[JournalRecord]) {
         for &(id, accepted) in answers {
             if !accepted || !self.order_may_be_gone(id) || !self.orders[&id].may_be_accepted_late() {
@@ -151,9 +150,8 @@ impl Reference {
         self.forgetting.newest_gone = self.forgetting.newest_gone.max(Some(issued_at));
     }
 
-    /// Is an identity so old that a repetition could not be told from a first request? Too old for
-    /// sure is what is older than the retention, or as old as something that is gone. In between, what
-    /// may be gone, the real one decides.
+    /// Refuses an id that is too old to tell a repetition from a first request: older than the retention period, or
+    /// than a pruned row. For an id that may have been pruned, the real state machine decides.
     pub(super) fn check_age(&self, issued_at: LogTime) -> Result<(), Refusal> {
         let Forgetting { newest_gone, others_before, told_too_old, .. } = self.forgetting;
         let too_old = issued_at.0.saturating_add(self.policy.retention_ms) < self.now.0
@@ -162,7 +160,7 @@ impl Reference {
         if too_old { Err(Refusal::RequestTooOld) } else { Ok(()) }
     }
 
-    /// Can an identity of which nothing is known have been known once? Only if its row may have been pruned.
+    /// Refuses an unknown id if its row may have been pruned.
     pub(super) fn check_forgotten(&self, issued_at: LogTime) -> Result<(), Refusal> {
         let Forgetting { newest_gone, others_before, told_too_old, .. } = self.forgetting;
         let may_be_gone =
@@ -170,13 +168,13 @@ impl Reference {
         if may_be_gone { Err(Refusal::RequestTooOld) } else { Ok(()) }
     }
 
-    /// Older than the retention: nobody counts on it any more.
+    /// Returns `true` if an id is older than the retention period.
     pub(super) fn is_past_retention(&self, issued_at: LogTime) -> bool {
         self.check_age(issued_at).is_err()
     }
 
-    /// It ended, nothing of it is under way, that is long ago, and at `now` nobody may still want to see its
-    /// cards or use its tickets.
+    /// Returns `true` if the order became final before `before`, has nothing pending, and has no cards to reveal or
+    /// tickets to use at `now`.
     fn order_ended_before(&self, id: OrderId, before: LogTime, now: LogTime) -> bool {
         let Some(order) = self.orders.get(&id) else { return false };
         let last = order.timeline.iter().map(|entry| entry.at).max().unwrap_or_default();
@@ -185,7 +183,7 @@ impl Reference {
         old && !self.has_cards_to_show(id, now) && !order.has_tickets_to_check(now) && !order.is_on_its_way()
     }
 
-    /// A batch whose answer may be gone.
+    /// Returns `true` if the result of a batch may be pruned.
     pub(super) fn batch_may_be_gone(&self, loaded_at: LogTime) -> bool {
         loaded_at < self.forgetting.orders_before
     }
@@ -194,7 +192,7 @@ impl Reference {
         self.order_ended_before(id, self.forgetting.orders_before, self.now)
     }
 
-    /// A payment of our own order is kept as long as the order.
+    /// The payment of a local order is kept as long as the order.
     pub(super) fn payment_may_be_gone(&self, id: PaymentId) -> bool {
         let before = self.forgetting.others_before;
         let Some(payment) = self.payments.get(&id) else { return false };
@@ -213,7 +211,7 @@ impl Reference {
         self.incoming.get(&id).is_some_and(|row| row.at < before) && id.issued_at() < before
     }
 
-    /// A tick may forget whatever is old enough by now.
+    /// Allows a tick to prune all rows that are old enough.
     pub(super) fn tick_may_forget(&mut self) {
         let orders_before = LogTime(self.now.0.saturating_sub(self.policy.retention_ms));
         let others_before = LogTime(orders_before.0.saturating_sub(FORWARDING_MS));
@@ -234,7 +232,7 @@ impl Reference {
         if now.0 > sweep.looked_at.0 + LOOKS_EVERY_MS {
             (sweep.looks, sweep.looked_at) = (sweep.looks + 1, now);
         }
-        // One walk may have passed the row by when it grew old; the next one comes across it.
+        // A row may become old just after a scan has passed it, so allow two scans.
         if sweep.looks > 2 * (rows / LOOKS_AT + 1)
             && let Some(over) = known.sweep.take()
         {
@@ -245,7 +243,7 @@ impl Reference {
     fn end_sweep(&mut self, sweep: &Sweep) {
         let before = sweep.others_before;
         let payments = self.payments.iter().filter(|(id, payment)| {
-            // A payment of ours goes after its order.
+            // The payment of a local order is pruned after its order.
             let of_ours = payment.order.filter(|_| payment.serving == self.province);
             let order_went = |order| !self.orders.contains_key(&order) && !sweep.orders_gone.contains(&order);
             payment.at < before && id.issued_at() < before && of_ours.is_none_or(order_went)

@@ -1,4 +1,4 @@
-//! SPs and what they sell: upload, review by someone else, publish, withdraw, delete (product §3).
+//! SPs and products: upload, review by another user, publish, withdraw, delete (product §3).
 
 use mpss_domain::command::UploadProduct;
 use mpss_domain::products::{Application, Product, ProductStatus, Terms};
@@ -26,7 +26,7 @@ impl Reference {
         Ok(Outcome::Sp(id))
     }
 
-    /// The SP, its suspension, the place for the scope, the price, the product that is changed.
+    /// Checks, in order: SP, its suspension, platform for the scope, price, the changed product.
     pub(super) fn upload(&mut self, changed: Option<ProductId>, terms: &Terms) -> Result<Outcome, Refusal> {
         let by = &*self.actor_name();
         let sp = self.sps.get(&terms.sp).ok_or(Refusal::SpNotFound)?;
@@ -57,7 +57,7 @@ impl Reference {
                 if newest.sp != terms.sp || known.status == ProductStatus::Deleted {
                     return Err(Refusal::ProductNotFound);
                 }
-                // Nobody has to look at how long an SP may take.
+                // A change of only the delivery deadline needs no review.
                 let as_before = Terms { delivery_deadline_ms: newest.delivery_deadline_ms, ..terms.clone() };
                 let passed = [ProductStatus::Approved, ProductStatus::Published].contains(&known.status);
                 if passed && as_before == newest && terms != newest {
@@ -85,7 +85,7 @@ impl Reference {
         Ok(Outcome::Product(id))
     }
 
-    /// The product, its status, the reviewer.
+    /// Checks, in order: product, status, reviewer.
     pub(super) fn review(&mut self, id: ProductId, rejected: Option<&String>) -> Result<Outcome, Refusal> {
         let by = &*self.actor_name();
         let is_uploader = |product: &Product| product.uploaded_by.split('、').any(|name| name == by);
@@ -123,7 +123,7 @@ impl Reference {
         Ok(Outcome::Product(id))
     }
 
-    /// A product that nobody has deleted.
+    /// Returns a product that has not been deleted.
     pub(super) fn listed_goods(&mut self, id: ProductId) -> Result<&mut Product, Refusal> {
         let product = self.goods.get_mut(&id).filter(|product| product.status != ProductStatus::Deleted);
         product.ok_or(Refusal::ProductNotFound)
@@ -138,7 +138,7 @@ impl Reference {
         Ok(Outcome::Product(id))
     }
 
-    /// An SP's own number stands for what came first under it.
+    /// An SP's own product number refers to the first upload that used it.
     pub(super) fn upload_listed(
         &mut self,
         reference: mpss_domain::GoodsReference,

@@ -1,5 +1,5 @@
-//! Identities of what a province issues: they sort by time, name the province and never come twice
-//! (product §4). 41 bits of milliseconds since 2020, 7 bits of province, 16 bits of serial number.
+//! Ids that a province issues. They are unique, sort by time and name the province (product §4): 41 bits of
+//! milliseconds since 2020, 7 bits of province and 16 bits of serial number.
 
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{LogTime, ProvinceId};
@@ -7,7 +7,7 @@ use mpss_domain::{LogTime, ProvinceId};
 /// 2020-01-01T00:00:00Z.
 const SINCE_MS: u64 = 1_577_836_800_000;
 
-/// The last identity issued.
+/// Issues ids.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Identities {
     /// Milliseconds since 2020.
@@ -17,7 +17,7 @@ pub(super) struct Identities {
 }
 
 impl Identities {
-    /// The next one. A millisecond holds 65 536; what does not fit takes the next millisecond.
+    /// Returns the next id. After 65 536 ids in one millisecond, it continues in the next.
     pub(super) fn next<I: IssuedId>(&mut self, now: LogTime, province: ProvinceId) -> I {
         let ms = now.0.saturating_sub(SINCE_MS);
         if ms > self.ms {

@@ -1,21 +1,18 @@
-//! Reference model of a province: the committed log is read along with what the real state machine said to it, and
-//! every difference is named.
+//! Reference model of a province. It applies the committed log alongside the real state machine and reports every difference.
 //!
 //! ```text
 //!  log entry ──▶ real State::apply ──▶ replies, journal
 //!        │                                  │
-//!        └─────▶ Reference::apply ◀─────────┘  the same answers, records, postings?
+//!        └─────▶ Reference::apply ◀─────────┘  the same replies, records, postings?
 //!                     │
-//!                     └─ compare(&State)       the same rows, texts, books at the end?
+//!                     └─ compare(&State)       the same rows, effects, ledger at the end?
 //! ```
 //!
-//! It is written from the specification and uses the domain's plain data alone: none of its rules, no
-//! index that could be wrong in the same way, nothing kept that can be counted again. A balance is
-//! the sum of its movements, a status is read off a timeline, a window is two times compared.
+//! The model is written from the specification and shares only plain data types with the domain: no rules and no indexes. It
+//! stores nothing that it can recompute. A balance is the sum of its movements, and a status is derived from a timeline.
 //!
-//! Where the specification leaves open *when* something is forgotten (a request's answer after its
-//! window, a row after its retention) the reference follows the real one, and only there: `answers.rs`,
-//! `forgetting.rs`.
+//! Where the specification does not say *when* a reply or row is pruned, the model follows the real state machine
+//! (`reference/answers.rs`, `reference/forgetting.rs`).
 
 mod accounting;
 mod accounts;
@@ -77,16 +74,16 @@ use self::payments::Decision;
 use self::pin_cards::Vault;
 use self::wallet::{Turnover, Wallet};
 
-/// Identities count milliseconds since 2020 in 41 bits, so log time ends a day before they do.
+/// Ids count milliseconds since 2020 in 41 bits. Log time ends one day before they overflow.
 const LOG_TIME_MAX: LogTime = LogTime(1_577_836_800_000 + (1 << 41) - 86_400_000);
 
-/// A command that handles many things leaves the rest for the next entry after so many records.
+/// Number of records after which a bulk command leaves the rest for the next entry.
 const RECORDS_SOFT_MAX: usize = 24_000;
 
-/// Letters of a command that a difference quotes.
+/// Maximum length of a command quoted in a difference, in characters.
 const QUOTED_MAX: usize = 400;
 
-/// One province as the specification has it.
+/// The reference model of one province.
 #[derive(Debug, Clone)]
 pub struct Reference {
     province: ProvinceId,
@@ -106,14 +103,14 @@ pub struct Reference {
     listed: BTreeMap<(SpId, String), (ProductId, Terms)>,
     national: NationalGoods,
     draws: BTreeMap<ProductId, Draw>,
-    /// When each draw closes, as it was last said.
+    /// Current closing time of each draw.
     closing: BTreeMap<(ProductId, DrawId), LogTime>,
     told: Told,
     bills: BillRules,
     orders: BTreeMap<OrderId, Sale>,
-    /// Orders whose goods are on their way.
+    /// Orders whose shipment is in transit.
     on_the_way: BTreeSet<OrderId>,
-    /// Orders that wait for somebody, so that nobody has to look at those that ended.
+    /// Orders that are not final.
     waiting: BTreeSet<OrderId>,
     payments: BTreeMap<PaymentId, Decision>,
     transfers: BTreeMap<TransferId, Transfer>,
@@ -126,19 +123,19 @@ pub struct Reference {
     actor: Option<mpss_domain::staff::Name>,
     outbox: Outbox,
     answers: Answers,
-    /// All books but the single wallets, which stand here as one line.
+    /// Turnover of all ledger accounts except wallets.
     books: BTreeMap<LedgerAccount, Turnover>,
     all_wallets: Turnover,
     forgetting: Forgetting,
-    /// What the entry that is being read must leave in the journal, with the command it is from.
+    /// Records that the current entry must produce, each with the index of its command.
     records: Vec<(usize, JournalRecord)>,
     command: usize,
-    /// Places in its journal that records of accounting have taken, ascending.
+    /// Offsets of the unmodelled records in the current entry's journal, ascending.
     taken_places: Vec<usize>,
 }
 
 impl Reference {
-    /// The province before its first log entry.
+    /// Creates the model of a province before its first log entry.
     #[must_use]
     pub fn new(province: ProvinceId) -> Self {
         Self {
@@ -181,21 +178,20 @@ impl Reference {
         }
     }
 
-    /// The province of the model.
+    /// Returns the province of the model.
     #[must_use]
     pub fn province(&self) -> ProvinceId {
         self.province
     }
 
-    /// The last log entry read.
+    /// Returns the index of the last applied entry.
     #[must_use]
     pub fn index(&self) -> u64 {
         self.index
     }
 
-    /// Reads one committed entry with what the real state machine answered and recorded. Gives every
-    /// difference as a sentence; after the first one the two have parted, so the rest may follow
-    /// from it.
+    /// Applies one committed entry and describes each difference from the real replies and journal. Later differences
+    /// may be consequences of the first.
     pub fn apply(&mut self, index: u64, batch: &Batch, replies: &[Reply], journal: &[JournalRecord]) -> Vec<String> {
         let mut differences = Vec::new();
         if index <= self.index {
@@ -206,7 +202,7 @@ impl Reference {
             differences.push(format!("entry {index}: expected {asked} replies, found {answered}"));
         }
         self.index = index;
-        // Log time never goes back, whatever the leader's clock says.
+        // Log time never decreases, even if the leader's clock does.
         self.now = self.now.max(batch.at).min(LOG_TIME_MAX);
         self.answers.time_is(self.now, self.policy.duplicate_window_ms);
         self.records.clear();
@@ -229,7 +225,7 @@ impl Reference {
         differences
     }
 
-    /// The first answer again, or the verb's.
+    /// Returns the expected reply: a replay for a known request id, or else the command's outcome.
     fn answer(&mut self, command: &Command, found: &Reply) -> Reply {
         let now = |outcome, index| Reply { outcome, index, replayed: false };
         if found.outcome == Outcome::Refused(Refusal::SpBusy) && self.may_be_busy(&command.verb) {
@@ -241,7 +237,7 @@ impl Reference {
         let Some(request) = command.request else {
             return now(self.outcome(command), self.index);
         };
-        // What is keyed on an order is known as long as the order is kept.
+        // A request on an order is remembered as long as the order.
         let order = match command.verb {
             Verb::ReverseOrder(command::ReverseOrder { order, .. })
             | Verb::RefundOrder(command::RefundOrder { order, .. })
@@ -263,7 +259,7 @@ impl Reference {
     }
 
     fn outcome(&mut self, command: &Command) -> Outcome {
-        // What came with newer rules is refused under older ones.
+        // A command of a newer state version is refused.
         if command.verb.since() > self.version {
             return Outcome::Refused(Refusal::NotYet);
         }
@@ -370,14 +366,14 @@ impl Reference {
                 Ok(self.acknowledge(&Vec::from_iter(record.news.iter().map(|news| news.text))))
             }
             Verb::Tick => Ok(self.tick()),
-            // Digests are about replicas, not about what a province does.
+            // Digests concern only replication.
             Verb::CompareDigest(_) => Ok(Outcome::Done),
             Verb::InstallNumberPlan(plan) => self.install_number_plan(plan),
             Verb::PortNumber(command::PortNumber { msisdn, operator, from }) => {
                 self.port_number(*msisdn, *operator, *from)
             }
             Verb::SetPolicy(policy) => self.set_policy(policy),
-            // Rules only ever get newer.
+            // The version never decreases.
             Verb::RaiseVersion(command::RaiseVersion { to }) => {
                 self.version = self.version.max(*to);
                 Ok(Outcome::Done)
@@ -387,12 +383,12 @@ impl Reference {
             }
             Verb::RevealCards(command::RevealCards { order, buyer }) => self.reveal_cards(*order, *buyer),
             Verb::CheckTicket(command::CheckTicket { ticket, gate }) => self.check_ticket(*ticket, *gate),
-            // Nobody here has an account whose money is outside, or wins: see `knows`.
+            // Unreachable for the commands that `knows` accepts.
             _ => Err(Refusal::NotYet),
         }
     }
 
-    /// Notes what the journal must say next; gives where it stands.
+    /// Appends an expected journal record and returns its position.
     fn record(&mut self, previous: Option<RecordPosition>, body: JournalBody) -> RecordPosition {
         let place = u16::try_from(self.next_place()).expect("commands and records of an entry are bounded");
         let position = RecordPosition::new(self.index, place);
@@ -400,7 +396,7 @@ impl Reference {
         position
     }
 
-    /// Who ordered a change and why, when either was said.
+    /// Records who ordered a change and why, if either is given.
     fn ordered(&mut self, change: OrderedChange, by: &str, reason: &str) {
         if !by.is_empty() || !reason.is_empty() {
             let (by, reason) = (by.to_owned(), reason.to_owned());
@@ -412,7 +408,7 @@ impl Reference {
         self.records.len() < RECORDS_SOFT_MAX
     }
 
-    /// The first record that differs; those behind it would only be shifted.
+    /// Describes the first record that differs. Later ones would only be shifted.
     fn compare_journal(&self, batch: &Batch, journal: &[JournalRecord]) -> Option<String> {
         let same = self.records.iter().zip(journal).take_while(|((_, expected), found)| equal(expected, found)).count();
         let (expected, found) = (self.records.get(same), journal.get(same));
@@ -431,7 +427,7 @@ impl Reference {
     }
 }
 
-/// The order of the postings of one set says nothing.
+/// Compares two records, ignoring the order of postings.
 fn equal(expected: &JournalRecord, found: &JournalRecord) -> bool {
     if expected == found {
         return true;
@@ -446,7 +442,7 @@ fn equal(expected: &JournalRecord, found: &JournalRecord) -> bool {
     sorted(expected) == sorted(found)
 }
 
-/// Refusals that are no answer to keep: the same request may be sent again and succeed at once.
+/// Returns `true` for transient refusals, which are not stored because a retry may succeed at once.
 fn tells_of_a_race(refusal: Refusal) -> bool {
     [Refusal::PasswordChanged, Refusal::NotHome, Refusal::NotYet, Refusal::SpBusy].contains(&refusal)
 }
@@ -465,7 +461,7 @@ fn told(reply: &Reply) -> String {
     format!("{:?}{again} (entry {})", reply.outcome, reply.index)
 }
 
-/// True for what a leader does by itself with CDR files and days; none of it issues an identity.
+/// Returns `true` for the leader's own commands for CDR files and the day-end close. None of them issues an id.
 const fn is_of_the_close(verb: &Verb) -> bool {
     matches!(
         verb,
@@ -477,14 +473,14 @@ const fn is_of_the_close(verb: &Verb) -> bool {
     )
 }
 
-/// Changes to national products, as the national platform has told them.
+/// Changes to national products, as received from the national platform.
 #[derive(Debug, Clone, Default)]
 struct NationalGoods {
     told: Vec<GoodsChange>,
     upto: u64,
 }
 
-/// Effects that are not done.
+/// Pending effects.
 #[derive(Debug, Clone, Default)]
 struct Outbox {
     last: u64,

@@ -1,5 +1,4 @@
-//! National goods in a province (product §3): a list of what was told, read from its beginning whenever it is asked what
-//! is on sale.
+//! A province's copy of the national products (product §3): a list of changes, which is replayed for every query.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +7,7 @@ use mpss_domain::{Outcome, ProvinceId, Refusal, State};
 
 use super::{NationalGoods, Reference};
 
-/// Changes that one command may bring.
+/// Maximum number of changes in one command.
 const AT_ONCE: usize = 500;
 
 impl Reference {
@@ -30,7 +29,7 @@ impl Reference {
         Ok(Outcome::Done)
     }
 
-    /// Whose SP is known and not suspended, by what was said last of each.
+    /// Returns the products whose SP is known and not suspended.
     fn national_goods(&self) -> Vec<&NationalProduct> {
         let (mut sps, mut goods) = (BTreeMap::new(), BTreeMap::new());
         for change in &self.national.told {

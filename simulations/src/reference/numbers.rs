@@ -6,7 +6,7 @@ use mpss_domain::{LogTime, Msisdn, NumberPlan, Operator, Outcome, ProvinceId, Re
 use super::Reference;
 
 impl Reference {
-    /// Home and operator of a number now, by looking at every range.
+    /// Returns the current home province and operator of a number, by scanning all ranges.
     fn belongs(&self, msisdn: Msisdn) -> Option<(ProvinceId, Operator)> {
         let first_seven = u32::try_from(msisdn.number() / 10_000).expect("seven digits");
         let range = self.plan.ranges.iter().find(|range| (range.first..=range.last).contains(&first_seven))?;
@@ -18,8 +18,8 @@ impl Reference {
         Some((range.province, carried.unwrap_or(range.operator)))
     }
 
-    /// A sender found `home` under its plan of `epoch`. One whose plan is newer knows better; before
-    /// the first plan nothing is known here.
+    /// Checks the `home` that a sender derived from its plan of `epoch`. A sender with a newer plan is trusted, as is
+    /// any sender before the first plan.
     pub(super) fn check_home(&self, msisdn: Msisdn, home: ProvinceId, epoch: u64) -> Result<(), Refusal> {
         if self.plan.epoch == 0 || self.plan.epoch < epoch {
             return Ok(());
@@ -32,7 +32,7 @@ impl Reference {
         }
     }
 
-    /// Is this the number's home, by our own plan? The national platform is nobody's.
+    /// Checks that this province is the number's home under its own plan. The national platform is no number's home.
     pub(super) fn check_at_home(&self, msisdn: Msisdn) -> Result<(), Refusal> {
         if self.province == ProvinceId::NATIONAL {
             return Err(Refusal::NotHome);
@@ -40,8 +40,7 @@ impl Reference {
         self.check_home(msisdn, self.province, self.plan.epoch)
     }
 
-    /// A newer plan with ascending ranges. Numbers carried before stay carried unless it says
-    /// otherwise of them.
+    /// Installs a newer plan with ascending ranges. Earlier portings stay unless the plan overrides them.
     pub(super) fn install_number_plan(&mut self, plan: &NumberPlan) -> Result<Outcome, Refusal> {
         let mut last = None;
         for range in &plan.ranges {
@@ -59,7 +58,7 @@ impl Reference {
         Ok(Outcome::Done)
     }
 
-    /// What is noted for later leaves the present as it is, and replaces what was noted for later.
+    /// A future porting leaves the current operator unchanged and replaces any other future porting.
     pub(super) fn port_number(
         &mut self,
         msisdn: Msisdn,

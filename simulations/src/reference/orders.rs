@@ -1,4 +1,4 @@
-//! Orders, where they were taken: everything about one is read off what happened to it (product §4).
+//! Orders in their serving province. All of an order's status is derived from its timeline (product §4).
 
 use std::collections::BTreeMap;
 
@@ -31,22 +31,22 @@ pub(super) struct Sale {
     pub(super) account: AccountSelector,
     pub(super) channel: Channel,
     pub(super) epoch: u64,
-    /// The bound on the payment while it is asked for.
+    /// Deadline of the payment.
     pub(super) pay_by: LogTime,
-    /// The bound on the SP's answer, once it was asked.
+    /// Deadline of the SP's response, once delivery is requested.
     pub(super) deliver_by: LogTime,
     pub(super) timeline: Vec<TimelineEntry>,
-    /// Its pieces were taken from the vault.
+    /// `true` if its cards come from the vault.
     pub(super) from_vault: bool,
     /// The bill that it pays, if any.
     pub(super) bill: Option<Bill>,
     /// The draw it is a bet on.
     pub(super) draw: Option<Draw>,
-    /// Recipient of the goods.
+    /// Recipient of the shipment.
     pub(super) to: Option<Recipient>,
     /// Carrier and tracking number.
     pub(super) sent: Option<(String, TrackingNumber)>,
-    /// Tickets came with its delivery.
+    /// `true` if tickets were issued at delivery.
     pub(super) has_tickets: bool,
     /// The request of the gate that checked each ticket.
     pub(super) gates: BTreeMap<u32, u128>,
@@ -90,7 +90,7 @@ impl Sale {
         given.sum()
     }
 
-    /// Refunds that were asked for and have no answer yet.
+    /// Returns the refunds that have no response yet.
     pub(super) fn refunds_under_way(&self) -> impl Iterator<Item = (RefundId, Money)> {
         self.timeline.iter().filter_map(|entry| match entry.event {
             OrderEvent::RefundAsked(refund, amount) if !self.refund_is_answered(refund) => Some((refund, amount)),
@@ -109,12 +109,12 @@ impl Sale {
         self.timeline.iter().find(|entry| entry.event == OrderEvent::Paid).map(|entry| entry.at)
     }
 
-    /// Do our books hold the sale?
+    /// Returns `true` if the sale is in this province's ledger.
     pub(super) fn is_booked(&self) -> bool {
         self.happened(OrderEvent::Paid) && !self.happened(OrderEvent::Reversed)
     }
 
-    /// Deadline of what it waits for.
+    /// Returns the deadline of the pending payment or delivery.
     pub(super) fn deadline(&self) -> Option<LogTime> {
         match self.status() {
             OrderStatus::Paying => Some(self.pay_by),
@@ -123,7 +123,7 @@ impl Sale {
         }
     }
 
-    /// The row that the real one must have, but for the number of the effect it waits for.
+    /// Returns the expected row, except for the id of its pending effect.
     pub(super) fn row(&self, id: OrderId) -> Order {
         Order {
             id,
@@ -180,8 +180,7 @@ impl Reference {
         self.goods[&product].versions[version as usize - 1].application == Application::Ticketing
     }
 
-    /// Paid: the SP is told to deliver, and has until the deadline. Cards of the vault are delivered with
-    /// that.
+    /// Marks an order as paid and requests its delivery. Cards from the vault are delivered immediately.
     pub(super) fn paid(&mut self, id: OrderId) {
         if self.orders[&id].from_vault {
             for event in [OrderEvent::Paid, OrderEvent::DeliveryAsked, OrderEvent::Delivered] {
@@ -189,13 +188,13 @@ impl Reference {
             }
             return;
         }
-        // Moved to a later time, a draw still takes no bet later than was said when it was sold.
+        // If the draw was postponed, the bet keeps the closing time at which it was sold.
         let moved = self.closes_at(&self.orders[&id]);
         let (now, order) = (self.now, self.orders.get_mut(&id).expect("what is paid is an order"));
         let closes_at = moved.zip(order.draw).map(|(moved, draw)| moved.min(draw.closes_at));
         let terms = &self.goods[&order.product.id].versions[order.product.version as usize - 1];
         order.deliver_by = told_until(closes_at, now, terms.delivery_deadline_ms);
-        // Paid after the close: the SP is not told before the bet is taken back.
+        // A bet that is paid after the close is reversed before the SP is notified.
         let too_late = closes_at.is_some_and(|closes_at| closes_at <= now);
         let sp = order.sp;
         self.event(id, OrderEvent::Paid);
@@ -211,9 +210,8 @@ impl Reference {
         self.orders.get(&id).ok_or(Refusal::OrderNotFound)
     }
 
-    /// What home answered. One that tells of a race is no decision of home's, so it ends in a reversal,
-    /// after which the payment can not debit any more. After the reversal has begun an answer only
-    /// leaves a line.
+    /// Records the home province's response. A transient refusal is not a decision, so it starts a reversal, which
+    /// prevents a later debit. A response after the reversal has started only adds an event.
     pub(super) fn record_payment(&mut self, id: OrderId, result: Result<(), Refusal>) -> Result<Outcome, Refusal> {
         let order = self.sale(id)?;
         let (home, sp, amount) = (order.home, order.sp, order.amount);
@@ -245,8 +243,8 @@ impl Reference {
         Ok(declined.map_or(Outcome::Order(id), |refusal| Outcome::OrderDeclined(id, refusal)))
     }
 
-    /// What SPs answered. Accepted is delivered, refused is reversed; after the reversal has begun an
-    /// acceptance only leaves a line.
+    /// Records SPs' responses: an accepted order is delivered, a refused one reversed. An acceptance after the reversal
+    /// has started only adds an event.
     pub(super) fn record_deliveries(&mut self, answers: &[(OrderId, bool)]) -> Outcome {
         for &(id, accepted) in answers {
             if !self.has_room() {
@@ -270,7 +268,7 @@ impl Reference {
 }
 
 impl Sale {
-    /// Reversed, or about to be, and its SP was never heard to accept.
+    /// Returns `true` if the order is reversed or reversing and its SP has never accepted it.
     pub(super) fn may_be_accepted_late(&self) -> bool {
         matches!(self.status(), OrderStatus::Reversing | OrderStatus::Reversed)
             && !self.happened(OrderEvent::Delivered)
@@ -278,14 +276,14 @@ impl Sale {
     }
 }
 
-/// An SP that is told now has until then.
+/// Returns the deadline of a delivery that is requested at `now`.
 fn told_until(closes_at: Option<LogTime>, now: LogTime, deadline_ms: u32) -> LogTime {
     let usual = now.0.saturating_add(u64::from(deadline_ms));
     let close = closes_at.map_or(u64::MAX, |closes_at| closes_at.0.max(now.0));
     LogTime(usual.min(close))
 }
 
-/// Is it the one question that moves this order on? A refund moves beside the order.
+/// Returns `true` if `effect` is the request that order `id` waits for. Refunds are independent of it.
 pub(super) fn asks_about(effect: &Effect, id: OrderId) -> bool {
     match effect {
         Effect::DeliveryNotice { order, .. }

@@ -1,5 +1,5 @@
-//! The outbox: effects numbered in the order of events (product §4). A text or a cancellation is done when it was sent;
-//! whatever waits for an answer is done when it is answered.
+//! The outbox: effects numbered in the order of events (product §4). An SMS or cancellation completes when it is sent,
+//! a request when it gets its response.
 
 use mpss_domain::{Effect, EffectId, EffectRow, LogTime, Msisdn, OrderId, Outcome, SmsText};
 
@@ -7,7 +7,7 @@ use super::Reference;
 use super::orders::asks_about;
 
 impl Reference {
-    /// Sends a subscriber a text in the subscriber's language.
+    /// Sends an SMS in the subscriber's language.
     pub(super) fn text(&mut self, to: Msisdn, text: SmsText) {
         let language = self.people[&to].language;
         self.effect(Effect::Sms { to, language, text });
@@ -31,17 +31,17 @@ impl Reference {
         rows.insert(id, EffectRow { id, at: self.now, not_before, effect });
     }
 
-    /// The question is answered, or nobody needs the answer any more.
+    /// Removes the matching requests, which have a response or no longer need one.
     pub(super) fn answered(&mut self, question: impl Fn(&Effect) -> bool) {
         self.outbox.asked.retain(|_, row| !question(&row.effect));
     }
 
-    /// The effect that an order waits for.
+    /// Returns the effect that an order waits for.
     pub(super) fn question_of(&self, id: OrderId) -> Option<&EffectRow> {
         self.outbox.asked.values().find(|row| asks_about(&row.effect, id))
     }
 
-    /// What waits for an answer is not done by being sent.
+    /// Completes notifications. Requests stay until they have a response.
     pub(super) fn acknowledge(&mut self, effects: &[EffectId]) -> Outcome {
         for effect in effects {
             self.outbox.told.remove(effect);

@@ -1,4 +1,4 @@
-//! The payment password: wrong ones are counted per subscriber and day; five lock until the next day
+//! The payment password. Failures are counted per subscriber and day; reaching the limit locks it until the next day
 //! (product §2).
 
 use mpss_domain::{AccountId, Msisdn, Outcome, PasswordVerdict, Refusal, SmsText};
@@ -7,9 +7,8 @@ use super::Reference;
 use super::days::{day_of, next_day};
 
 impl Reference {
-    /// Locked comes first, even for a right password; then a verdict about another password than the
-    /// one in force, which is not counted; then right or wrong. `account` is the one whose statement
-    /// tells of a lock.
+    /// Checks, in order: the lock, even for a correct password; the password version, without counting a failure; the
+    /// password. A lock is recorded on `account`.
     pub(super) fn check_password(
         &mut self,
         msisdn: Msisdn,
@@ -46,7 +45,7 @@ impl Reference {
         self.check_password(msisdn, *newest.ok_or(Refusal::AccountNotFound)?, verdict).map(|()| Outcome::Done)
     }
 
-    /// Checks the password, and gives the owner of the account.
+    /// Checks the password and returns the owner of the account.
     pub(super) fn owner(&mut self, account: AccountId, verdict: PasswordVerdict) -> Result<Msisdn, Refusal> {
         let msisdn = self.wallets.get(&account).ok_or(Refusal::AccountNotFound)?.msisdn;
         self.check_password(msisdn, account, verdict)?;

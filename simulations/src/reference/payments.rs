@@ -1,5 +1,5 @@
-//! The home side of orders taken elsewhere (product §5, 6.3.3): a payment id debits at most once, and
-//! never after its reversal, whatever is repeated, late or out of order.
+//! Payments in the home province for orders placed elsewhere (product §5, 6.3.3). A payment id debits at most once and
+//! never after its reversal, even if messages are duplicated, late or reordered.
 
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::orders::pay_request::PayRequest;
@@ -16,7 +16,7 @@ use super::{Reference, tells_of_a_race};
 /// Recorded decision about a payment id.
 #[derive(Debug, Clone)]
 pub(super) struct Decision {
-    /// Nothing is known of the payment when its reversal came first.
+    /// `None` if the reversal arrived before the payment.
     pub(super) order: Option<OrderId>,
     pub(super) msisdn: Option<Msisdn>,
     pub(super) account: Option<AccountId>,
@@ -29,7 +29,7 @@ pub(super) struct Decision {
     pub(super) declined: Option<Refusal>,
     pub(super) reversal: Option<ReversalId>,
     pub(super) refunds: Vec<(RefundId, Money)>,
-    /// It was for a bill.
+    /// Set if the payment was for a bill.
     pub(super) bill: Option<OfBill>,
 }
 
@@ -48,14 +48,14 @@ impl Decision {
         }
     }
 
-    /// The order, the payer and the account of money that was taken.
+    /// Returns the order, payer and account of a debited payment.
     pub(super) fn of_whom(&self) -> (OrderId, Msisdn, AccountId) {
         let whom = (self.order, self.msisdn, self.account);
         let (Some(order), Some(msisdn), Some(account)) = whom else { unreachable!("nothing was taken: {self:?}") };
         (order, msisdn, account)
     }
 
-    /// The row that the real one must have.
+    /// Returns the expected row.
     pub(super) fn row(&self, id: PaymentId) -> Payment {
         Payment {
             id,
@@ -75,7 +75,7 @@ impl Decision {
         }
     }
 
-    /// The answer to who asks again.
+    /// Returns the response to a repeated request.
     fn again(&self, request: &PayRequest) -> Result<Outcome, Refusal> {
         if let Some(order) = self.order {
             let other_account = match request.account {
@@ -98,9 +98,8 @@ impl Decision {
 }
 
 impl Reference {
-    /// The payment id names its serving province and it is another; what is known of it; its age; then
-    /// amount, number, scope and the payer. From the amount on a refusal is kept, unless it tells of a
-    /// race.
+    /// Checks, in order: the id belongs to another serving province, an earlier decision, the id's age, amount, number,
+    /// scope, payer. Refusals from the amount on are stored, unless they are transient.
     pub(super) fn pay(&mut self, request: &PayRequest, by: By) -> Result<Outcome, Refusal> {
         if request.serving == self.province || request.payment.province() != Some(request.serving) {
             return Err(Refusal::PaymentMismatch);
@@ -132,7 +131,7 @@ impl Reference {
             return Err(Refusal::NotHome);
         }
         self.check_home(request.msisdn, self.province, request.epoch)?;
-        // National goods are sold by the national platform, and by it alone.
+        // The national platform sells exactly the national products.
         if (request.serving == ProvinceId::NATIONAL) != (request.scope == Scope::National) {
             return Err(Refusal::WrongPlaceForScope);
         }
@@ -153,9 +152,9 @@ impl Reference {
         Ok(account)
     }
 
-    /// A payment of our own orders is not reversed by others; one never seen is noted, so that it can
-    /// never debit, unless it is so old that it may have been forgotten; not when it is of another
-    /// order, nor once something was refunded. The window was judged where the order is.
+    /// Reverses the payment of another province's order. An unknown payment is recorded so that it can never debit,
+    /// unless it may have been pruned. A payment of a different order or with a refund is refused. The serving province
+    /// has checked the reversal window.
     pub(super) fn reverse_payment(
         &mut self,
         id: PaymentId,
@@ -184,8 +183,8 @@ impl Reference {
         Ok(Outcome::Reversed)
     }
 
-    /// The amount; the payment, which is none of our own orders; a refund id known with another
-    /// amount; reversed; what is left.
+    /// Checks, in order: amount, payment of another province's order, refund id reused with another amount, reversal,
+    /// remaining amount.
     pub(super) fn refund_payment(
         &mut self,
         id: PaymentId,

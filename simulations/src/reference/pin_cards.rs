@@ -1,8 +1,8 @@
-//! PIN cards (product §3, card sale): every card that ever came in is kept with where it is; what is for
-//! sale, what an order has and how many are where is counted from them each time.
+//! PIN cards (product §3, card sale). The model keeps every card that was ever loaded, and recomputes stock and
+//! assignments from them.
 //!
-//! When a row goes that is only remembered for its number is left open; there the real one is followed,
-//! and only there.
+//! The specification does not say when a row that only reserves its number is pruned. There the model follows the real
+//! state machine.
 
 use std::collections::BTreeMap;
 
@@ -19,23 +19,23 @@ use super::days::{day_of, first_moment};
 use super::difference::same;
 use super::orders::Sale;
 
-/// Cards in one order at most.
+/// Maximum number of cards in an order.
 pub(super) const CARDS_PER_ORDER_MAX: u32 = 100;
-/// Lines of one batch at most.
+/// Maximum number of lines in a batch.
 const LINES_MAX: usize = 500;
-/// Bytes of a sealed PIN at most.
+/// Maximum size of an encrypted PIN, in bytes.
 const PIN_BYTES_MAX: usize = 128;
-/// A last day further away than this, in days, is a misprint.
+/// Maximum days until expiry; a later date is invalid.
 const LIFE_DAYS_MAX: u32 = 36_525;
 
-/// A card, since it came in.
+/// A loaded card.
 #[derive(Debug, Clone)]
 struct Card {
     sp: SpId,
     row: PinCard,
-    /// When somebody looks whether it has ended, or is to be forgotten.
+    /// Time of the next check for expiry or pruning.
     looked_at: Option<LogTime>,
-    /// It is not even remembered for its number any more.
+    /// `true` once the card is pruned, which frees its number.
     gone: bool,
 }
 
@@ -48,7 +48,7 @@ impl Card {
     }
 }
 
-/// A batch that came in.
+/// A loaded batch.
 #[derive(Debug, Clone)]
 struct Loaded {
     content: u64,
@@ -56,7 +56,7 @@ struct Loaded {
     results: Vec<CardResult>,
 }
 
-/// All cards, by the order in which they came in.
+/// All cards, in load order.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Vault {
     cards: BTreeMap<u64, Card>,
@@ -69,7 +69,7 @@ impl Vault {
         self.cards.iter().filter_map(|(serial, card)| Some((card.looked_at?, *serial)))
     }
 
-    /// The cards of an order, in the order in which they were for sale.
+    /// Returns the cards of an order, in order of sale.
     fn of_order(&self, order: OrderId) -> Vec<u64> {
         let cards = self.cards.iter().filter(|(_, card)| !card.gone && card.order() == Some(order));
         let mut cards: Vec<_> = cards.map(|(serial, card)| (card.row.expires, *serial)).collect();
@@ -93,7 +93,7 @@ impl Sale {
         if self.happened(OrderEvent::CardsShown) { Err(Refusal::CardShown) } else { Ok(()) }
     }
 
-    /// Cards and tickets go back whole, and of tickets only those that nobody has used.
+    /// Cards and tickets are refunded in whole units, and tickets only if unused.
     pub(super) fn check_pieces(&self, amount: Money) -> Result<(), Refusal> {
         let whole = amount.as_fen() % self.price() == 0;
         if !whole && (self.from_vault || self.has_tickets) {
@@ -102,21 +102,21 @@ impl Sale {
         self.check_unused(amount)
     }
 
-    /// Price of one piece, in fen.
+    /// Returns the unit price, in fen.
     pub(super) fn price(&self) -> i64 {
         self.amount.as_fen() / i64::from(self.quantity)
     }
 }
 
 impl Reference {
-    /// From its first card on a product that is a card sale is sold from the vault.
+    /// A card product is sold from the vault once its first card is loaded.
     pub(super) fn sells_from_vault(&self, product: &Product) -> bool {
         let terms = product.versions.last().expect("a product has terms");
         terms.application == Application::CardSale
             && self.vault.cards.values().any(|card| card.row.product == product.id)
     }
 
-    /// What of a product is for sale: those that end first, in the order in which they came.
+    /// Returns a product's available cards, by expiry date and then load order.
     pub(super) fn for_sale(&self, product: ProductId) -> Vec<u64> {
         let today = day_of(self.now);
         let cards = self.vault.cards.iter().filter(|(_, card)| {
@@ -145,7 +145,7 @@ impl Reference {
             OrderEvent::Delivered => cards.into_iter().for_each(|card| self.vault.go(card, CardState::Sold(id))),
             OrderEvent::CardsShown => cards.into_iter().for_each(|card| self.vault.go(card, CardState::Shown(id))),
             OrderEvent::Declined(_) | OrderEvent::ReversalAsked(..) => self.come_back(cards),
-            // The last ones first.
+            // The last cards are returned first.
             OrderEvent::Refunded(_, amount) => {
                 let many = usize::try_from(amount.as_fen() / self.orders[&id].price()).expect("small");
                 let back = cards.split_off(cards.len().saturating_sub(many));
@@ -155,7 +155,7 @@ impl Reference {
         }
     }
 
-    /// For sale again, unless their last day is over: then remembered for the retention.
+    /// Returns cards to stock. An expired card is kept only for the retention period.
     fn come_back(&mut self, cards: Vec<u64>) {
         let (today, remembered) = (day_of(self.now), self.now.0.saturating_add(self.policy.retention_ms));
         for serial in cards {
@@ -168,10 +168,10 @@ impl Reference {
         }
     }
 
-    /// A card is looked at.
+    /// Handles a card's timer.
     pub(super) fn card_ends(&mut self, serial: u64, due: LogTime) {
         let card = self.vault.cards.get_mut(&serial).expect("cards are never taken out");
-        // It came back meanwhile and is looked at later.
+        // The card was restocked meanwhile and has a later timer.
         if card.looked_at != Some(due) {
             return;
         }
@@ -182,15 +182,15 @@ impl Reference {
                 card.looked_at = Some(LogTime(self.now.0.saturating_add(self.policy.retention_ms)));
             }
             CardState::Expired => card.gone = true,
-            // Whatever is with an order goes with it.
+            // An assigned card is pruned with its order.
             CardState::Reserved(order) | CardState::Sold(order) | CardState::Shown(order) => {
                 card.gone = !self.orders.contains_key(&order);
             }
         }
     }
 
-    /// The product; the batch under its name with other content; no card sale; the SP; its size. Then a
-    /// result for each line: no card, ended, known, in stock.
+    /// Checks, in order: product, batch id reused with other content, card application, SP, size. Each line is then
+    /// invalid, expired, a duplicate, or loaded.
     pub(super) fn load_cards(
         &mut self,
         product: ProductId,
@@ -239,7 +239,7 @@ impl Reference {
         CardResult::Loaded
     }
 
-    /// The order, its buyer, reversed, its status, a refund under way, the vault.
+    /// Checks, in order: order, buyer, reversal, status, pending refund, vault.
     pub(super) fn reveal_cards(&mut self, id: OrderId, buyer: Msisdn) -> Result<Outcome, Refusal> {
         let order = self.sale(id)?;
         if order.msisdn != buyer {
@@ -259,13 +259,13 @@ impl Reference {
         Ok(Outcome::CardsShown(id))
     }
 
-    /// Sold, never shown, and still good: the buyer may want to see it.
+    /// Returns `true` if the order has an unexpired card that was never revealed.
     pub(super) fn has_cards_to_show(&self, id: OrderId, now: LogTime) -> bool {
         let mut sold = self.vault.cards.values().filter(|card| !card.gone && card.row.state == CardState::Sold(id));
         sold.any(|card| card.row.expires >= day_of(now))
     }
 
-    /// The order of these cards is forgotten: to its last day a card is remembered for its number alone.
+    /// Prunes the cards of a pruned order. Their numbers stay reserved until they expire.
     pub(super) fn forget_cards_of(&mut self, id: OrderId) {
         for serial in self.vault.of_order(id) {
             let card = self.vault.cards.get_mut(&serial).expect("cards are never taken out");
@@ -274,12 +274,12 @@ impl Reference {
         }
     }
 
-    /// The order of this card may be forgotten, and with it what it was.
+    /// Returns `true` if the card's order may be pruned, and the card's content with it.
     fn may_be_wiped(&self, card: &Card) -> bool {
         card.order().is_some_and(|order| !self.orders.contains_key(&order) || self.order_may_be_gone(order))
     }
 
-    /// Follows the real one where a batch, or a card that is over, was forgotten.
+    /// Follows the real state machine where it has pruned a batch or an expired card.
     pub(super) fn settle_forgotten_cards(
         &mut self,
         name: (ProductId, BatchId),
@@ -294,7 +294,7 @@ impl Reference {
             } else {
                 Outcome::Refused(Refusal::BatchMismatch)
             };
-            // A request id that was used for something else is refused whatever is known of the batch.
+            // A reused request id is refused regardless of the batch.
             let not_asked = *found == Outcome::Refused(Refusal::DuplicateRequest);
             if expected == *found || not_asked || !self.batch_may_be_gone(batch.at) {
                 return;

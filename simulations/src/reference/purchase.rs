@@ -1,6 +1,6 @@
-//! 购买, taking an order (product §4, §5; source §4.2, §6.3). The order of refusals: the request id;
-//! quantity and amount; the number; the product; its SP; the scope; the stock; the bill; the recipient; the draw; then, at home, the account;
-//! the password; the status; the limits; the funds.
+//! Purchases (购买; product §4, §5; source §4.2, §6.3). Refusals are checked in this order: request id, quantity and
+//! amount, number, product, SP, scope, stock, bill, recipient, draw; then in the home province: account, password,
+//! status, limits, funds.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +24,7 @@ use super::payments::Decision;
 use super::pin_cards::CARDS_PER_ORDER_MAX;
 use super::wallet::Movement;
 
-/// May one request move this much?
+/// Checks that an amount is within the range of one request.
 pub(super) fn check_amount(amount: Money) -> Result<(), Refusal> {
     if amount <= Money::ZERO || amount > Money::REQUEST_MAX {
         return Err(Refusal::AmountOutOfRange);
@@ -67,7 +67,7 @@ impl Reference {
         let product = ProductRef { id: product, version };
         let paid_here = home == self.province;
         let payer = if paid_here {
-            // A door that sent no verdict took another province for home.
+            // A node that sent no password check assumed another home province.
             let by = by.or(verdict.filter(|_| bill.is_none()).map(By::Password)).ok_or(Refusal::PasswordChanged)?;
             Some(self.check_payer(msisdn, account, by, amount)?)
         } else {
@@ -127,7 +127,7 @@ impl Reference {
         Ok(Outcome::Order(id))
     }
 
-    /// The checks where the order is taken.
+    /// Runs the checks of the serving province.
     pub(super) fn check_deal(
         &self,
         purchase: &Purchase,
@@ -135,11 +135,11 @@ impl Reference {
     ) -> Result<Quote, Refusal> {
         let &Purchase { msisdn, home, epoch, location, product, quantity, .. } = purchase;
         let known = self.goods.get(&product);
-        // The cheapest thing costs a fen, so even of an unknown product there is a quantity too large.
+        // The minimum price is one fen, so a quantity can be too large even for an unknown product.
         let price = known.map_or(1, |product| product.versions[product.versions.len() - 1].price.as_fen());
         let mut fen = i128::from(price) * i128::from(quantity);
         if let (Some(bill), Some(_)) = (bill, known) {
-            // The price is the most that one bill may come to.
+            // The price is the maximum amount of one bill.
             let fits = quantity == 1 && bill.amount.as_fen() <= price;
             fen = if fits { i128::from(bill.amount.as_fen().max(0)) } else { 0 };
         }
@@ -173,12 +173,12 @@ impl Reference {
         Ok(Quote { amount, from_vault, draw })
     }
 
-    /// As they are sold now.
+    /// Returns the current terms of a product.
     pub(super) fn terms_of(&self, product: ProductId) -> Option<&Terms> {
         self.goods.get(&product).and_then(|product| product.versions.last())
     }
 
-    /// The checks at home, from the account on.
+    /// Runs the checks of the home province, from the account on.
     pub(super) fn check_payer(
         &mut self,
         msisdn: Msisdn,
@@ -215,7 +215,7 @@ impl Reference {
 
     fn check_limits(&self, id: AccountId, amount: Money) -> Result<(), Refusal> {
         let wallet = &self.wallets[&id];
-        // A ceiling that was lowered binds at once, whatever limit the subscriber has set.
+        // A lowered maximum applies at once, regardless of the subscriber's own limit.
         let ceilings = self.ceilings(wallet.kind, self.people[&wallet.msisdn].tier);
         if amount > wallet.per_payment_limit || amount > ceilings.per_payment {
             return Err(Refusal::PerPaymentLimitExceeded);
@@ -227,7 +227,7 @@ impl Reference {
         Ok(())
     }
 
-    /// The one place where a purchase is paid.
+    /// Debits a purchase.
     pub(super) fn debit(&mut self, debit: &Debit<'_>) {
         let &Debit { order, amount, account, bill, .. } = debit;
         let used = if bill.is_some() { Money::ZERO } else { amount };
@@ -256,7 +256,7 @@ impl Reference {
     }
 }
 
-/// Who may see and buy a product of `owner`: a subscriber at home in `home` who is in `location`.
+/// Checks that a subscriber of `home` who is in `location` may buy a product of `owner`.
 pub(super) fn check_visible(
     scope: Scope,
     owner: ProvinceId,

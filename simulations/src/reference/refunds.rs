@@ -1,5 +1,5 @@
-//! Refund (退款): a transaction of its own that gives back part or all, the way it came, never more in total than was
-//! paid (product §4, §5 6.5).
+//! Refunds (退款): separate transactions that return part or all of a payment to its account, in total never more than
+//! was paid (product §4, §5 6.5).
 
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::state::journal::{OrderedChange, PostingReason};
@@ -10,8 +10,8 @@ use super::purchase::check_amount;
 use super::wallet::Movement;
 
 impl Reference {
-    /// The amount, the order, reversed, not delivered yet, cards that were shown, a draw that has closed, paid too
-    /// long ago, what is left, whole cards, tickets and bills, tickets that were used.
+    /// Checks, in order: amount, order, reversal, delivery, revealed cards, closed draw, age of the payment, remaining
+    /// amount, whole units and bills, used tickets.
     pub(super) fn refund_order(&mut self, id: OrderId, amount: Money, why: &str) -> Result<Outcome, Refusal> {
         check_amount(amount)?;
         let order = self.sale(id)?;
@@ -46,7 +46,7 @@ impl Reference {
         Ok(Outcome::Refund(id, refund))
     }
 
-    /// Records the home province's answer to a refund. The first answer stands.
+    /// Records the home province's response to a refund. Only the first response counts.
     pub(super) fn record_refund(
         &mut self,
         id: OrderId,
@@ -74,7 +74,7 @@ impl Reference {
         Ok(Outcome::Refund(id, refund))
     }
 
-    /// It lands whatever the account's status, and gives nothing of the day's limit back.
+    /// Credits a refund, regardless of the account's status. It does not restore the daily limit.
     pub(super) fn give_back(&mut self, id: PaymentId, refund: RefundId, amount: Money, against: LedgerAccount) {
         let payment = self.payments.get_mut(&id).expect("what is given back was paid");
         payment.refunds.push((refund, amount));

@@ -1,4 +1,4 @@
-//! Reversal (冲正): as if it had never been, and nothing revives it (product §4, §5 6.5).
+//! Reversals (冲正), which undo an order completely and permanently (product §4, §5 6.5).
 
 use mpss_domain::orders::{OrderEvent, ReversalReason};
 use mpss_domain::state::journal::{OrderedChange, PostingReason};
@@ -12,8 +12,8 @@ use super::orders::asks_about;
 use super::wallet::Movement;
 
 impl Reference {
-    /// The order, reversed already, its status, refunded in part or about to be, cards that were shown, tickets
-    /// that were used, goods that were sent, a draw that has closed, the window.
+    /// Checks, in order: order, earlier reversal, status, completed or pending refunds, revealed cards, used tickets,
+    /// shipment, closed draw, reversal window.
     pub(super) fn reverse_order(&mut self, id: OrderId, reason: ReversalReason, why: &str) -> Result<Outcome, Refusal> {
         let order = self.sale(id)?;
         let status = order.status();
@@ -41,7 +41,7 @@ impl Reference {
         Ok(Outcome::Order(id))
     }
 
-    /// Nobody knows what became of the payment.
+    /// Reverses an order whose payment has an unknown outcome.
     pub(super) fn give_up_payment(&mut self, id: OrderId) -> Result<Outcome, Refusal> {
         if self.sale(id)?.status() == OrderStatus::Paying {
             self.reverse(id, ReversalReason::PaymentUnknown);
@@ -49,7 +49,7 @@ impl Reference {
         Ok(Outcome::Order(id))
     }
 
-    /// Home has acknowledged it: what our books held is undone.
+    /// Completes a reversal that the home province has acknowledged, and undoes the local postings.
     pub(super) fn record_reversal(&mut self, id: OrderId) -> Result<Outcome, Refusal> {
         let order = self.sale(id)?;
         let (status, booked, home, sp, amount) =
@@ -69,13 +69,13 @@ impl Reference {
         Ok(Outcome::Order(id))
     }
 
-    /// Begins the reversal of an order that is paying, delivering or delivered; with home here it
-    /// ends in the same step.
+    /// Starts the reversal of an order that is paying, delivering or delivered. For a local subscriber it completes at
+    /// once.
     pub(super) fn reverse(&mut self, id: OrderId, reason: ReversalReason) {
         let reversal: ReversalId = self.identities.next(self.now, self.province);
         let order = &self.orders[&id];
         let (sp, home, payment) = (order.sp, order.home, order.payment);
-        // Of cards of the vault no SP knows.
+        // The SP is never notified of orders from the vault.
         let sp_was_told = order.has(|event| *event == OrderEvent::DeliveryAsked) && !order.from_vault;
         self.answered(|effect| asks_about(effect, id));
         self.event(id, OrderEvent::ReversalAsked(reversal, reason));
@@ -90,8 +90,8 @@ impl Reference {
         }
     }
 
-    /// The money comes back whatever the account's status, and the use of the day with it when it is
-    /// still that day.
+    /// Returns the money, regardless of the account's status. On the day of the debit, it also restores the daily
+    /// limit.
     pub(super) fn undo_payment(&mut self, id: PaymentId, reversal: ReversalId, against: LedgerAccount) {
         let payment = self.payments.get_mut(&id).expect("what is undone was paid");
         payment.reversal = Some(reversal);

@@ -1,4 +1,4 @@
-//! Rules that are data: ceilings and windows (product §1, §2).
+//! Policy data: limits and windows (product §1, §2).
 
 use mpss_domain::accounts::Ceilings;
 use mpss_domain::accounts::Tier;
@@ -7,7 +7,7 @@ use mpss_domain::{AccountKind, Money, Outcome, Refusal};
 
 use super::Reference;
 
-/// The highest sum a ceiling may name: ten thousand million yuan.
+/// Highest permitted limit.
 const SUM_MAX: Money = Money::yuan(10_000_000_000);
 
 impl Reference {
@@ -25,7 +25,7 @@ impl Reference {
         &self.policy.ceilings[kind][tier]
     }
 
-    /// Only a newer one that does not contradict itself.
+    /// Accepts only a newer, consistent policy.
     pub(super) fn set_policy(&mut self, policy: &Policy) -> Result<Outcome, Refusal> {
         if policy.version <= self.policy.version || contradicts_itself(policy) {
             return Err(Refusal::PolicyNotNewer);

@@ -6,7 +6,7 @@ use mpss_domain::command::{PaymentKind, PurchaseKind};
 use super::Reference;
 
 impl Reference {
-    /// True when the model implements `verb`.
+    /// Returns `true` if the model implements `verb`.
     ///
     /// The match has no wildcard, so that a new command does not compile until it is listed on one side.
     #[must_use]

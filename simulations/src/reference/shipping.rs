@@ -1,4 +1,4 @@
-//! Shipping (购物; product §3): where goods are is read off what happened to their order.
+//! Shipping (购物; product §3). The status of a shipment is derived from its order's timeline.
 
 use mpss_domain::base::ids::TrackingNumber;
 use mpss_domain::fulfilment::shipping::{Recipient, Sent, Shipment};
@@ -10,9 +10,9 @@ use super::Reference;
 use super::difference::same;
 use super::orders::Sale;
 
-/// Taken for received so long after they were sent.
+/// Time after dispatch at which receipt is assumed, in ms.
 const RECEIPT_MS: u64 = 15 * 86_400_000;
-/// Letters of a name, a telephone number and an address.
+/// Maximum lengths of a name, a phone number and an address, in characters.
 const CHARS_MAX: [usize; 3] = [64, 20, 200];
 
 impl Sale {
@@ -20,7 +20,7 @@ impl Sale {
         self.timeline.iter().find(|entry| entry.event == event).map(|entry| entry.at)
     }
 
-    /// Sent, paid for, and not there yet.
+    /// Returns `true` if the order is shipped, paid and not yet received.
     pub(super) fn is_on_its_way(&self) -> bool {
         let sent = self.happened(OrderEvent::Shipped) && !self.happened(OrderEvent::Received);
         sent && self.status() != OrderStatus::Refunded
@@ -35,7 +35,7 @@ impl Sale {
         if self.happened(OrderEvent::Shipped) { Err(Refusal::AlreadyShipped) } else { Ok(()) }
     }
 
-    /// The row that the real one must have.
+    /// Returns the expected row.
     fn shipment(&self) -> Option<Shipment> {
         let to = self.to.clone()?;
         let received_at = self.since(OrderEvent::Received);
@@ -62,7 +62,7 @@ impl Reference {
         }
     }
 
-    /// The order; nothing is sent for it; sent in another way; its status.
+    /// Checks, in order: order, shippable product, a different earlier shipment, status.
     pub(super) fn record_shipment(
         &mut self,
         id: OrderId,
@@ -89,7 +89,7 @@ impl Reference {
         Ok(Outcome::Order(id))
     }
 
-    /// The order; its buyer; nothing is sent for it; not sent yet; all the money is back.
+    /// Checks, in order: order, buyer, shippable product, dispatch, full refund.
     pub(super) fn record_receipt(&mut self, id: OrderId, buyer: Msisdn) -> Result<Outcome, Refusal> {
         let order = self.sale(id)?;
         if order.msisdn != buyer {

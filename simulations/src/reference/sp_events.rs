@@ -1,5 +1,5 @@
-//! Numbered events of SPs (product §6 "SP direct"): what concerns one is everything of its orders that it has to act on
-//! or to book, counted from 1 on.
+//! Numbered events of SPs (product §6 "SP direct"): each change of an order that the SP must act on or book, numbered
+//! from 1.
 
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::sps::events::SpEvent;
@@ -10,7 +10,7 @@ use super::Reference;
 use super::difference::same;
 
 impl Reference {
-    /// An order has moved on from `before`; its SP is told what it does not know.
+    /// Emits an SP event for an order's change from `before`, if the change concerns the SP.
     pub(super) fn tell_of(&mut self, id: OrderId, event: OrderEvent, before: OrderStatus) {
         let order = &self.orders[&id];
         let is_known = order.happened(if order.from_vault { OrderEvent::Delivered } else { OrderEvent::DeliveryAsked });
@@ -29,7 +29,7 @@ impl Reference {
         }
     }
 
-    /// The next of what the SP of an order is told.
+    /// Appends the next event of an order's SP.
     pub(super) fn tell(&mut self, id: OrderId, event: OrderEvent, before: OrderStatus) {
         let sp = self.orders[&id].sp;
         let count = self.told.0.entry(sp).or_default();

@@ -1,4 +1,4 @@
-//! Tickets (product §3, ticketing): where one stands is read off what happened to its order.
+//! Tickets (product §3, ticketing). The status of a ticket is derived from its order's timeline.
 
 use mpss_domain::fulfilment::tickets::{Ticket, TicketId};
 use mpss_domain::orders::OrderEvent;
@@ -8,11 +8,11 @@ use super::Reference;
 use super::difference::same;
 use super::orders::Sale;
 
-/// A ticket that nobody used is good for so long after its order was taken.
+/// Validity of an unused ticket from the creation of its order, in ms.
 const LIFE_MS: u64 = 400 * 86_400_000;
 
 impl Sale {
-    /// Each ticket, the first at place 1.
+    /// Returns the order's tickets, starting with number 1.
     pub(super) fn tickets(&self) -> Option<Vec<Ticket>> {
         if !self.has_tickets {
             return None;
@@ -20,7 +20,7 @@ impl Sale {
         let mut tickets = vec![Ticket::Valid; self.quantity as usize];
         for entry in &self.timeline {
             match entry.event {
-                // The last ones that are good go first.
+                // The last valid tickets are refunded first.
                 OrderEvent::RefundAsked(refund, amount) => {
                     for _ in 0..amount.as_fen() / self.price() {
                         if let Some(last) = tickets.iter().rposition(|ticket| *ticket == Ticket::Valid) {
@@ -55,7 +55,7 @@ impl Sale {
         self.used_at().map_or(Ok(()), |at| Err(Refusal::TicketUsed(at)))
     }
 
-    /// So much is refunded in tickets that are good.
+    /// Checks that enough valid tickets remain for a refund of `amount`.
     pub(super) fn check_unused(&self, amount: Money) -> Result<(), Refusal> {
         let Some(tickets) = self.tickets() else { return Ok(()) };
         let good = tickets.iter().filter(|ticket| **ticket == Ticket::Valid).count();
@@ -71,7 +71,7 @@ impl Sale {
 }
 
 impl Reference {
-    /// The ticket; refunded or reversed; used, unless it is the same gate's request again.
+    /// Checks, in order: ticket, refund or reversal, earlier use by another request.
     pub(super) fn check_ticket(&mut self, id: TicketId, gate: u128) -> Result<Outcome, Refusal> {
         let tickets = self.orders.get(&id.order).and_then(Sale::tickets).unwrap_or_default();
         let place = (id.place as usize).checked_sub(1).ok_or(Refusal::TicketNotFound)?;
@@ -89,7 +89,7 @@ impl Reference {
         }
     }
 
-    /// Is there, or was there, such a ticket?
+    /// Returns `true` if the ticket was ever issued.
     pub(super) fn has_ticket(&self, id: TicketId) -> bool {
         let tickets = self.orders.get(&id.order).and_then(Sale::tickets).unwrap_or_default();
         (1..=tickets.len()).contains(&(id.place as usize))

@@ -1,15 +1,14 @@
-//! Timers: accounts unfreeze, orders that nobody answers are reversed (product §2, §4: no order stays open for ever),
-//! cards expire.
+//! Timers: accounts unfreeze, orders without a response are reversed (product §2, §4), cards expire.
 
 use mpss_domain::orders::{OrderEvent, ReversalReason};
 use mpss_domain::{AccountId, AccountStatus, LogTime, OrderId, OrderStatus, Outcome};
 
 use super::Reference;
 
-/// What one tick does at most; the rest waits for the next.
+/// Maximum number of timers per tick.
 const DUE_PER_TICK_MAX: usize = 1_024;
 
-/// What is due at one time is done in this order.
+/// Kinds of timer. Simultaneous timers fire in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Due {
     DeliveryDeadline(OrderId),
@@ -20,7 +19,7 @@ pub(super) enum Due {
 }
 
 impl Reference {
-    /// Oldest first.
+    /// Fires the due timers, oldest first.
     pub(super) fn tick(&mut self) -> Outcome {
         let mut due: Vec<_> = self.deadlines().filter(|(at, _)| *at <= self.now).collect();
         due.sort_unstable();
@@ -40,7 +39,7 @@ impl Reference {
         Outcome::Done
     }
 
-    /// Everything that ends by itself, in no order.
+    /// Returns all deadlines, unordered.
     pub(super) fn deadlines(&self) -> impl Iterator<Item = (LogTime, Due)> {
         let orders = self.waiting.iter().filter_map(|id| {
             let order = &self.orders[id];

@@ -1,5 +1,5 @@
-//! 手机转账, from phone to phone (product §3): the payer's home debits and drives, the payee's home
-//! credits or refuses for good, and what was refused comes back.
+//! Transfers between subscribers (手机转账; product §3). The payer's province debits and forwards; the payee's province
+//! credits or refuses permanently; a refused transfer is returned.
 
 use mpss_domain::accounts::transfer::IncomingTransfer;
 use mpss_domain::base::ids::IssuedId;
@@ -17,8 +17,8 @@ use super::purchase::check_amount;
 use super::wallet::Movement;
 
 impl Reference {
-    /// The amount; payer is payee; the payer's number and home; the payee's; the payer as for a
-    /// purchase; and the payee, when it is at home here too.
+    /// Checks, in order: amount, payer differs from payee, payer's home, payee's home, the payer as for a purchase, and
+    /// a local payee.
     pub(super) fn transfer(
         &mut self,
         payer: Msisdn,
@@ -71,7 +71,7 @@ impl Reference {
         Ok(Outcome::Transfer(id))
     }
 
-    /// No account or a closed one, one not in use, the ceiling.
+    /// Checks, in order: open account, active status, balance limit.
     fn check_payee(&self, payee: Msisdn, amount: Money) -> Result<AccountId, Refusal> {
         let id = self.newest_account(payee, AccountKind::StoredValue).ok_or(Refusal::PayeeNotFound)?;
         if self.wallets[&id].status == AccountStatus::Closed {
@@ -83,8 +83,8 @@ impl Reference {
         if self.would_be_too_full(id, amount) { Err(Refusal::PayeeCeilingExceeded) } else { Ok(id) }
     }
 
-    /// Our own or known with other content; the known decision; its age; then amount, number, payee.
-    /// The first decision is for good, whatever it was: the payer's side acts on it.
+    /// Checks, in order: foreign id with matching content, an earlier decision, the id's age, amount, number, payee.
+    /// The first decision is permanent, because the payer's province acts on it.
     pub(super) fn credit_transfer(
         &mut self,
         id: TransferId,
@@ -103,7 +103,7 @@ impl Reference {
             return known.result.map(Outcome::Credited);
         }
         self.check_forgotten(id.issued_at())?;
-        // So late nobody counts on it: refused for good, and the payer has it back.
+        // A transfer older than the retention period is refused, and so returned to the payer.
         let result = if self.is_past_retention(id.issued_at()) {
             Err(Refusal::Unresolved)
         } else {
@@ -128,7 +128,7 @@ impl Reference {
         self.check_payee(payee, amount)
     }
 
-    /// Records the answer of the payee's province. The first answer stands.
+    /// Records the response of the payee's province. Only the first response counts.
     pub(super) fn record_transfer_credit(
         &mut self,
         id: TransferId,
@@ -147,7 +147,7 @@ impl Reference {
         self.crediting.remove(&id);
         self.answered(|asked| matches!(asked, Effect::CreditTransfer { transfer, .. } if *transfer == id));
         if result.is_err() {
-            // As if it had never left.
+            // Restore the daily limit too.
             let use_undone = if day_of(at) == day_of(self.now) { -amount } else { Money::ZERO };
             let back = Movement::of(amount, PostingReason::TransferReturned(id), LedgerAccount::DueTo(payee_home));
             let balance = self.move_money(payer_account, &back.using(use_undone).with(payee));

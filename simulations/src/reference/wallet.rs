@@ -1,5 +1,5 @@
-//! A wallet is the list of what moved in it; its balance and what was used of the day's limit are
-//! sums. Every movement is one balanced set in the books (product §7).
+//! Wallets. The balance and the daily usage are sums over a list of movements, each of which is one balanced set of
+//! postings (product §7).
 
 use mpss_domain::Account;
 use mpss_domain::state::journal::{JournalBody, PostingReason, StatementLine};
@@ -10,7 +10,7 @@ use mpss_domain::{
 use super::Reference;
 use super::days::day_of;
 
-/// Movements kept one by one; then those before are added up, a line a day.
+/// Number of movements after which they are summed by day.
 const MOVED_MAX: usize = 256;
 
 /// An account.
@@ -21,9 +21,9 @@ pub(super) struct Wallet {
     pub(super) status: AccountStatus,
     pub(super) per_payment_limit: Money,
     pub(super) daily_limit: Money,
-    /// Cash paid in less cash paid out; `None` while nothing but cash has come in.
+    /// Cash paid in minus cash paid out; `None` while only cash has been received.
     pub(super) cash: Option<Money>,
-    /// Cash that was spent and has not come back.
+    /// Cash that was spent and not returned.
     cash_spent: Money,
     opened_at: LogTime,
     last_record: Option<RecordPosition>,
@@ -34,18 +34,18 @@ pub(super) struct Wallet {
 struct Moved {
     day: BusinessDay,
     change: Money,
-    /// What it uses of the day's limit; less than nothing when a use of that day is undone.
+    /// Usage of the daily limit; negative if usage of that day is restored.
     use_of_limit: Money,
 }
 
-/// Turnover of one account of the books, in fen.
+/// Turnover of one ledger account, in fen.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Turnover {
     pub(super) debit: i128,
     pub(super) credit: i128,
 }
 
-/// Money that comes into a wallet, or leaves it.
+/// A credit to or debit from a wallet.
 #[derive(Debug, Clone)]
 pub(super) struct Movement {
     change: Money,
@@ -56,7 +56,7 @@ pub(super) struct Movement {
 }
 
 impl Movement {
-    /// One that uses nothing of the day's limit.
+    /// Creates a movement that does not count towards the daily limit.
     pub(super) fn of(change: Money, reason: PostingReason, against: LedgerAccount) -> Self {
         Self { change, use_of_limit: Money::ZERO, reason, against, counterparty: None }
     }
@@ -86,7 +86,7 @@ impl Wallet {
         }
     }
 
-    /// The day's limit is the subscriber's: what an account before this one has used of it is used.
+    /// Carries over the usage of the subscriber's previous account on `day`.
     pub(super) fn having_used(mut self, use_of_limit: Money, day: BusinessDay) -> Self {
         self.note(Moved { day, change: Money::ZERO, use_of_limit });
         self
@@ -100,7 +100,7 @@ impl Wallet {
         self.moved.iter().filter(|moved| moved.day == day).map(|moved| moved.use_of_limit).sum()
     }
 
-    /// Cash is spent last, and comes back first.
+    /// Cash is spent last and returned first.
     fn spend_other_money_first(&mut self, change: Money) {
         let balance = self.balance();
         let cash = self.cash.unwrap_or(balance);
@@ -110,8 +110,7 @@ impl Wallet {
         self.cash = self.cash.map(|_| cash_after);
     }
 
-    /// The row that the real one must have. A hold is captured in the step that places it, so nothing
-    /// is ever held.
+    /// Returns the expected row. Nothing is ever held, because a hold is captured in the same step.
     pub(super) fn row(&self, id: AccountId, today: BusinessDay, open_orders: u32) -> Account {
         Account {
             id,
@@ -142,7 +141,7 @@ impl Wallet {
                     None => days.push(*line),
                 }
             }
-            // Of days that are over, only the balance is asked for.
+            // For past days, only the balance matters.
             let over = days.iter().filter(|line| line.day != moved.day).map(|line| line.change).sum();
             self.moved = vec![Moved { day: BusinessDay(0), change: over, use_of_limit: Money::ZERO }];
             self.moved.extend(days.into_iter().filter(|line| line.day == moved.day));
@@ -152,7 +151,7 @@ impl Wallet {
 }
 
 impl Reference {
-    /// Moves money of an account; gives the balance after it.
+    /// Applies a movement to an account and returns the new balance.
     pub(super) fn move_money(&mut self, id: AccountId, movement: &Movement) -> Money {
         let postings = vec![(LedgerAccount::Wallet(id), -movement.change), (movement.against, movement.change)];
         self.add_to_books(&postings);
@@ -176,7 +175,7 @@ impl Reference {
         balance
     }
 
-    /// Moves money from one wallet to another: one set in the books, a line on both statements.
+    /// Moves money between two wallets, with one set of postings and a line on both statements.
     pub(super) fn move_between(
         &mut self,
         (payer, payer_account): (Msisdn, AccountId),
@@ -203,7 +202,7 @@ impl Reference {
         (payer_balance, balance)
     }
 
-    /// Cash is what came over an agent's counter; what was spent comes back as what it was.
+    /// Tracks the cash part of a balance: money paid in at an agent, including such money that was spent and returned.
     fn follow_cash(&mut self, id: AccountId, movement: &Movement) {
         let new =
             matches!(movement.reason, PostingReason::TopUp(_) | PostingReason::Award(_) | PostingReason::Transfer(_));
@@ -224,14 +223,14 @@ impl Reference {
         }
     }
 
-    /// Posts between accounts of the books that are no wallets.
+    /// Posts between two ledger accounts that are not wallets.
     pub(super) fn post(&mut self, reason: PostingReason, debit: LedgerAccount, credit: LedgerAccount, amount: Money) {
         let postings = vec![(debit, amount), (credit, -amount)];
         self.add_to_books(&postings);
         self.record(None, JournalBody::Posted { reason, postings, statement: None });
     }
 
-    /// A record of an account names the one before.
+    /// Appends a record that links to the account's previous one.
     pub(super) fn record_of_account(&mut self, id: AccountId, body: JournalBody) {
         let position = self.record(self.wallets[&id].last_record, body);
         self.wallets.get_mut(&id).expect("just read").last_record = Some(position);
@@ -247,7 +246,7 @@ impl Reference {
     pub(super) fn add_to_books(&mut self, postings: &[(LedgerAccount, Money)]) {
         for (account, amount) in postings {
             match account {
-                // All wallets are one line of the books.
+                // All wallets share one line of the trial balance.
                 LedgerAccount::Wallet(_) => self.all_wallets.add(*amount),
                 other => self.books.entry(*other).or_default().add(*amount),
             }

@@ -1,4 +1,4 @@
-//! Steps that ask for something: each is one request of the public API.
+//! Steps that send one request to the public API.
 
 use mpss_core::staff::built_in::USERS;
 use mpss_domain::ProvinceId;
@@ -8,7 +8,7 @@ use super::cast::{Cast, Subscriber};
 use super::words::{Expected, Words, duration_ms};
 use crate::people::{Body, PASSWORD, Question};
 
-/// A password that is nobody's.
+/// A password that no subscriber has.
 const WRONG: &str = "135792";
 
 /// A request, before it is sent.
@@ -26,7 +26,7 @@ impl Asked {
 }
 
 impl Cast {
-    /// Asks, and compares the answer with what is expected.
+    /// Sends the step's request and compares the response with the expectation.
     pub(super) async fn asks(&mut self, line: usize, words: &Words<'_>, expected: &Expected<'_>) -> Result<(), String> {
         if let Some(name) = words.get("by").filter(|name| USERS.iter().all(|user| user.name != *name)) {
             return Err(format!("by={name}: not a built-in user; the reviewers are hua and lin"));
@@ -111,7 +111,7 @@ impl Cast {
                 }
             }
             "admit" => {
-                // How an SP behaves is said by the first word of its address.
+                // The first word of an SP's host name selects its behaviour.
                 let address = format!("http://{}-{name}", words.get("manner").unwrap_or("accepts"));
                 let body = json!({ "name": name, "notice_url": address });
                 Asked::post(province("in").transpose()?.unwrap_or(ProvinceId::NATIONAL), "/v1/sps".to_owned(), body)
@@ -172,7 +172,7 @@ impl Cast {
         })
     }
 
-    /// The subscriber of this name, who may be new.
+    /// Returns the subscriber with this name, creating one if needed.
     fn newcomer(&mut self, name: &str, home: Option<ProvinceId>) -> Result<Subscriber, String> {
         if let Some(known) = self.subscribers.get(name) {
             return Ok(known.clone());

@@ -1,4 +1,4 @@
-//! Who and what a scenario's steps have named.
+//! The subscribers and ids that a scenario's steps have named.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use mpss_routing::subscribers_of;
 use crate::country::number_plan;
 use crate::people::ApiSession;
 
-/// Numbers that people of the workload may have; those of the steps come behind them.
+/// Phone numbers reserved for the random workload. Steps use the numbers after them.
 const WORKLOAD_MAX: usize = 10_000;
 
 /// A subscriber.
@@ -20,11 +20,11 @@ pub(super) struct Subscriber {
     pub(super) account: String,
 }
 
-/// Everything that was named, by name.
+/// Runs steps and resolves their names.
 pub(super) struct Cast {
     pub(super) session: ApiSession,
     pub(super) subscribers: BTreeMap<String, Subscriber>,
-    /// Ids of SPs, products, orders and transfers; each names its province.
+    /// Ids of SPs, products, orders and transfers, by name.
     pub(super) ids: BTreeMap<String, String>,
 }
 
@@ -38,14 +38,14 @@ impl Cast {
         self.subscribers.get(name).ok_or_else(|| format!("nobody is called {name}: open {name} in=44"))
     }
 
-    /// The id that goes by this name, and its province.
+    /// Returns the id with this name, and its province.
     pub(super) fn id(&self, name: &str) -> Result<(String, ProvinceId), String> {
         let id = self.ids.get(name).ok_or_else(|| format!("nothing is called {name}"))?;
         let province = id.split('-').nth(1).and_then(|code| code.parse().ok());
         Ok((id.clone(), province.unwrap_or(ProvinceId::NATIONAL)))
     }
 
-    /// A number of a province that nobody has.
+    /// Returns an unused phone number of a province.
     pub(super) fn free_number(&self, home: ProvinceId) -> Result<Msisdn, String> {
         let taken = self.subscribers.values().filter(|subscriber| subscriber.home == home).count();
         let mut numbers = subscribers_of(&number_plan(), home).skip(WORKLOAD_MAX + taken);

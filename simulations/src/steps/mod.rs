@@ -1,10 +1,10 @@
-//! Steps of a scenario: what named people do at a certain moment, and what they expect, in the words of the business
-//! scripts (`domain/tests/scripts`). Each step asks a node over the simulated network, as any caller would.
+//! Scripted steps of a scenario, in the syntax of the business scripts (`domain/tests/scripts`). Each step sends a request to
+//! a node over the simulated network.
 //!
 //! ```text
-//!  at 12s                                          virtual time since people began to live
+//!  at 12s                                          virtual time since the workload started
 //!  order o1 buyer=alice product=tea -> refused insufficient_funds
-//!  see-order o1 status=delivered                   looks until it is so, a minute at most
+//!  see-order o1 status=delivered                   polls for at most a minute
 //! ```
 
 use std::time::Duration;
@@ -21,10 +21,10 @@ mod words;
 use cast::Cast;
 use words::{Expected, Words};
 
-/// How long something that is to be seen may take, unless `within=` says otherwise.
+/// Default timeout of an assertion, in ms; `within=` overrides it.
 const WITHIN_MS: u64 = 60_000;
 
-/// A line of a scenario's steps, understood.
+/// A parsed line of a scenario's steps.
 #[derive(Debug, Clone)]
 struct Step<'a> {
     /// Number of the line, from 1.
@@ -34,10 +34,10 @@ struct Step<'a> {
     expected: Expected<'a>,
 }
 
-/// Reads steps.
+/// Parses steps.
 ///
 /// # Errors
-/// The number of the first line that is wrong, and why.
+/// Returns the number of the first invalid line, and the reason.
 fn read(text: &str) -> Result<Vec<Step<'_>>, (usize, String)> {
     let lines =
         text.lines().enumerate().map(|(place, line)| (place + 1, line.split('#').next().unwrap_or_default().trim()));
@@ -53,10 +53,10 @@ fn read(text: &str) -> Result<Vec<Step<'_>>, (usize, String)> {
         .collect()
 }
 
-/// Checks steps without playing them: words, keys, and that nothing is to happen after `seconds`.
+/// Validates steps without running them: keywords, keys, and that no step is scheduled after `seconds`.
 ///
 /// # Errors
-/// The number of the line, and what is wrong with it.
+/// Returns the number of the first invalid line, and the reason.
 pub fn check(text: &str, seconds: u64) -> Result<(), (usize, String)> {
     for step in read(text)? {
         if step.words.verb == "at" && step.words.duration_ms(0).map_err(|why| (step.line, why))? > seconds * 1_000 {
@@ -66,7 +66,7 @@ pub fn check(text: &str, seconds: u64) -> Result<(), (usize, String)> {
     Ok(())
 }
 
-/// Plays steps one after the other; what is not as expected is a violation, and ends them.
+/// Runs steps in order. An unexpected result is a violation and stops the rest.
 pub async fn play(session: ApiSession, text: String) {
     let steps = read(&text).expect("a scenario's steps are checked when it is read");
     let country = session.country().clone();

@@ -1,4 +1,4 @@
-//! Steps that look until what they expect is so: a country answers before everything has happened.
+//! Steps that poll until an assertion holds, because effects complete after the response.
 
 use std::time::Duration;
 
@@ -9,10 +9,10 @@ use super::cast::Cast;
 use super::words::{Words, duration_ms};
 use crate::people::{Body, Question};
 
-/// Between two looks.
+/// Interval between polls.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// Keys of a step with the fields that they are about.
+/// Keys of a step, with the response fields that they assert.
 const FIELDS: [(&str, &str); 7] = [
     ("status", "status"),
     ("balance", "balance"),
@@ -24,7 +24,7 @@ const FIELDS: [(&str, &str); 7] = [
 ];
 
 impl Cast {
-    /// Looks until everything is as the step says; else what was seen last.
+    /// Polls until the step's assertions hold. The error describes the last mismatch.
     pub(super) async fn sees(&self, words: &Words<'_>) -> Result<(), String> {
         let clock = self.session.country().clock().clone();
         let within = words.get("within").map_or(Ok(WITHIN_MS), duration_ms)?;

@@ -1,11 +1,11 @@
-//! How a step is read: its verb, its names and its `key=value`, and what each verb may have.
+//! Syntax of a step: a keyword, names and `key=value` pairs.
 
 use std::collections::BTreeMap;
 
-/// A verb: names it takes, keys it needs, keys it may have.
+/// A keyword, its number of names, its required keys and its optional keys.
 type Usage = (&'static str, usize, &'static [&'static str], &'static [&'static str]);
 
-/// Steps that change something: word, number of names, required keys, optional keys.
+/// Steps that send a request.
 const ASKED: &[Usage] = &[
     ("open", 1, &[], &["in", "kind", "daily", "per_payment"]),
     ("top-up", 1, &["amount"], &[]),
@@ -26,7 +26,7 @@ const ASKED: &[Usage] = &[
     ("transfer", 1, &["payer", "payee", "amount"], &["password"]),
 ];
 
-/// Steps that look, and wait until it is so.
+/// Steps that poll until an assertion holds.
 const SEEN: &[Usage] = &[
     ("account", 1, &[], &["within", "status", "balance", "held", "used", "daily", "per_payment"]),
     ("see-order", 1, &[], &["within", "status", "amount", "refunded"]),
@@ -34,15 +34,15 @@ const SEEN: &[Usage] = &[
     ("told", 2, &[], &["within"]),
 ];
 
-/// Time.
+/// Steps that wait.
 const TIME: &[Usage] = &[("at", 1, &[], &[]), ("later", 1, &[], &[])];
 
-/// True of a verb that only looks.
+/// Returns `true` if the keyword is an assertion.
 pub(super) fn is_seen(verb: &str) -> bool {
     SEEN.iter().any(|(known, ..)| *known == verb)
 }
 
-/// The words of a step.
+/// A parsed step.
 #[derive(Debug, Clone)]
 pub(super) struct Words<'a> {
     pub(super) verb: &'a str,
@@ -51,7 +51,7 @@ pub(super) struct Words<'a> {
 }
 
 impl<'a> Words<'a> {
-    /// Reads them, and checks them against what the verb may have.
+    /// Parses a step and validates it against the usage of its keyword.
     pub(super) fn parse(line: &'a str) -> Result<Self, String> {
         let mut words = split_quoted(line).into_iter();
         let verb = words.next().unwrap_or_default();
@@ -103,14 +103,14 @@ impl<'a> Words<'a> {
     }
 }
 
-/// Expected result of a step, behind its arrow.
+/// Expected result of a step, written after `->`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Expected<'a> {
-    /// It is done.
+    /// The request succeeds.
     Done,
-    /// It is refused with this code.
+    /// The request is refused with this code.
     Refused(&'a str),
-    /// There is no answer in the end.
+    /// The request gets no definite response.
     Unknown,
 }
 
@@ -137,7 +137,7 @@ impl<'a> Expected<'a> {
     }
 }
 
-/// A time such as `500ms`, `12s`, `5m` or `2h`.
+/// Parses a duration such as `500ms`, `12s`, `5m` or `2h`.
 pub(super) fn duration_ms(text: &str) -> Result<u64, String> {
     let units = [("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000)];
     let found = units.iter().find_map(|(unit, ms)| Some(text.strip_suffix(unit)?.parse::<u64>().ok()? * ms));
@@ -159,7 +159,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_wrong_is_named() {
+    fn invalid_step_names_its_error() {
         for (line, why) in [
             ("buy o1", "buy is none of: open,"),
             ("order o1 buyer=alice", "order needs product="),
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn texts_are_one_word() {
+    fn quoted_string_is_one_token() {
         let words = Words::parse("told alice \"充值 a=b 成功\" within=5s").expect("words");
         assert_eq!((words.name(0), words.name(1), words.get("within")), ("alice", "充值 a=b 成功", Some("5s")));
     }

@@ -1,4 +1,4 @@
-//! Numbers drawn from one step, so that a step means the same whenever it is repeated.
+//! Pseudo-random numbers derived from one step, so that the step is reproducible.
 
 /// A source of small numbers.
 pub(crate) struct Draw(u64);
@@ -22,7 +22,7 @@ impl Draw {
         self.below(bound) == 0
     }
 
-    /// One of them, newer ones rather than older ones.
+    /// Picks an element, preferring recent ones.
     pub(crate) fn recent<T: Copy>(&mut self, from: &[T]) -> Option<T> {
         let len = from.len() as u64;
         let back = if self.one_in(3) { self.below(len.max(1)) } else { self.below(len.clamp(1, 6)) };

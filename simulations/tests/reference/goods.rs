@@ -1,4 +1,4 @@
-//! PIN cards, tickets, bills, and goods that are sent.
+//! PIN cards, tickets, bills and shipped products.
 
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::base::sealed::SealedPin;
@@ -13,15 +13,15 @@ use super::draw::Draw;
 use super::money_moves::somebody;
 use super::walk::{CODES, Walk};
 
-/// Numbers there are: few, so that one comes again.
+/// Number of distinct card numbers; few, so that they repeat.
 const NUMBERS: u64 = 60;
-/// Bills there are: few, so that two pay the same one.
+/// Number of distinct bills; few, so that payers collide.
 const BILLS: u64 = 4;
-/// Names of batches there are.
+/// Number of distinct batch ids.
 const BATCHES: u64 = 40;
 
 impl Walk {
-    /// A batch comes in, or one that came before.
+    /// Loads a new or an earlier batch.
     pub(crate) fn load_cards(&mut self, at: usize, draw: &mut Draw) {
         let province = &mut self.provinces[at];
         let before = province.loads.len().checked_sub(1).filter(|_| draw.one_in(4));
@@ -44,7 +44,7 @@ impl Walk {
         province.ask(draw, verb);
     }
 
-    /// The buyer wants to see cards, or somebody else does.
+    /// Reveals cards as the buyer or another subscriber.
     pub(crate) fn show_cards(&mut self, at: usize, draw: &mut Draw) {
         let province = &mut self.provinces[at];
         let order = province.some_order(draw);
@@ -53,7 +53,7 @@ impl Walk {
         province.ask(draw, Verb::RevealCards(command::RevealCards { order, buyer }));
     }
 
-    /// What is for bills is mostly bought with one and what is sent to somebody, anything else seldom.
+    /// Usually adds the bill or recipient that a product requires, and rarely one that it does not.
     pub(crate) fn with_or_without(&self, at: usize, purchase: Purchase, draw: &mut Draw) -> Verb {
         let state = &self.provinces[at].state;
         let terms = state.product(purchase.product).map(Product::terms);
@@ -70,7 +70,7 @@ impl Walk {
             return Verb::PlaceOrder(purchase);
         }
         let most = terms.map_or(1_000, |terms| terms.price.as_fen());
-        // One that is paid already comes again now and then.
+        // Occasionally, a bill that is already paid.
         let is_paid = |order: &OrderId| state.order(*order).is_some_and(|order| order.status == OrderStatus::Delivered);
         let orders = self.provinces[at].orders.iter().filter(|order| is_paid(order));
         let paid: Vec<_> = orders.filter_map(|order| state.bill_of(*order)).map(|bill| bill.number).collect();
@@ -93,7 +93,7 @@ impl Walk {
         })
     }
 
-    /// Somebody buys what has rules of its own, mostly at home, and its SP mostly accepts.
+    /// Buys a product with special rules, usually in the home province. The SP usually accepts.
     pub(crate) fn errand(&mut self, at: usize, draw: &mut Draw) {
         let application = draw.of(&[
             Application::BillPayment,
@@ -123,7 +123,7 @@ impl Walk {
         }
     }
 
-    /// A draw opens for somewhat more than a moment, mostly of a lottery.
+    /// Opens a short draw, usually for a lottery.
     pub(crate) fn draw_opens(&mut self, at: usize, draw: &mut Draw) {
         let province = &mut self.provinces[at];
         let is_lottery = |product: &&ProductId| {
@@ -144,20 +144,20 @@ impl Walk {
         for _ in 0..draw.below(6) {
             self.order_of(at, Some(product), draw);
         }
-        // It closes while homes are asked.
+        // The draw closes while payments are pending.
         let province = &mut self.provinces[at];
         if after <= 5_000 && !draw.one_in(4) {
             province.at = province.at.plus_ms(after);
         }
     }
 
-    /// Goods are sent, mostly once, and are there.
+    /// Records a shipment or a receipt.
     pub(crate) fn goods_travel(&mut self, at: usize, draw: &mut Draw) {
         let province = &mut self.provinces[at];
         let state = &province.state;
         let is_sent = |order: &&OrderId| state.shipment_of(**order).is_some();
         let sent: Vec<_> = province.orders.iter().filter(is_sent).copied().collect();
-        // What can be sent, or can be there, mostly.
+        // Usually, an order for which the step is valid.
         let is_next = |order: &&OrderId| {
             let accepted = state.order(**order).is_some_and(|order| order.status == OrderStatus::Delivered);
             accepted && state.shipment_of(**order).is_some_and(|row| row.received_at.is_none())
@@ -166,7 +166,7 @@ impl Walk {
         let among = if draw.one_in(4) { &sent } else { &next };
         let any = if draw.one_in(6) { None } else { draw.recent(among) };
         let order = any.unwrap_or_else(|| province.some_order(draw));
-        // Nobody says for long that they are there.
+        // Occasionally, let the receipt time out.
         if draw.one_in(40) {
             province.at = province.at.plus_ms(15 * 86_400_000);
             province.entry(vec![mpss_domain::Command::internal(Verb::Tick)]);
@@ -186,7 +186,7 @@ impl Walk {
         province.ask(draw, verb);
     }
 
-    /// One of a few gates checks one of the tickets of an order.
+    /// Checks one ticket of an order at one of a few gates.
     pub(crate) fn check_tickets(&mut self, at: usize, draw: &mut Draw) {
         let province = &mut self.provinces[at];
         let has_tickets = |order: &&OrderId| province.state.tickets_of(**order).is_some();
@@ -197,7 +197,7 @@ impl Walk {
         let place = if draw.one_in(15) { draw.of(&[0, many + 1]) } else { draw.below(many) + 1 };
         let ticket = TicketId { order, place: u32::try_from(place).expect("small") };
         let gate = u128::from(draw.below(3));
-        // Its money may just have been given back.
+        // The ticket may just have been refunded.
         if draw.one_in(8)
             && let Some(row) = province.state.order(order)
         {
@@ -208,7 +208,7 @@ impl Walk {
     }
 }
 
-/// Somebody, mostly whole.
+/// Returns a recipient, usually valid.
 fn recipient(draw: &mut Draw) -> Recipient {
     let name = draw.of(&["王芳", "李雷", "韩梅梅"]);
     let [name, phone, address] = match draw.below(30) {
@@ -220,7 +220,7 @@ fn recipient(draw: &mut Draw) -> Recipient {
     Recipient { name: name.into(), phone: phone.into(), address: address.into() }
 }
 
-/// A line of a batch: mostly a card that is good for a while.
+/// Returns a line of a batch, usually a valid, unexpired card.
 fn line(draw: &mut Draw, today: BusinessDay) -> CardLine {
     if draw.one_in(15) {
         return CardLine::Malformed;
@@ -233,7 +233,7 @@ fn line(draw: &mut Draw, today: BusinessDay) -> CardLine {
     CardLine::Card(NewCard { number, pin, expires })
 }
 
-/// Whose a bill is; an SP does not always say.
+/// Returns a bill's customer, which an SP may omit.
 pub(crate) fn customer(draw: &mut Draw) -> Option<BillCustomer> {
     (!draw.one_in(6)).then(|| BillCustomer::new(u128::from(draw.below(3))))
 }

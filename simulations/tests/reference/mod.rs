@@ -1,5 +1,5 @@
-//! Random lives of three provinces, each followed by a reference that is written from the
-//! specification alone: every answer, record and row must agree after every entry.
+//! Random walks of three provinces, each compared with the reference model: every reply, record and row must agree
+//! after every entry.
 
 #![allow(clippy::expect_used, reason = "a test")]
 
@@ -19,7 +19,7 @@ use proptest::test_runner::TestRunner;
 
 use self::walk::Walk;
 
-/// What a test of so many steps has to come across, or it has shown nothing.
+/// Outcomes that the walks must reach for the test to be meaningful.
 const MUST_BE_SEEN: &[&str] = &[
     "account",
     "topped_up",
@@ -129,7 +129,7 @@ const MUST_BE_SEEN: &[&str] = &[
 ];
 
 #[test]
-fn the_real_province_and_the_reference_never_part() {
+fn state_machine_matches_reference_model() {
     let config =
         ProptestConfig { cases: 250, max_shrink_iters: 3_000, failure_persistence: None, ..ProptestConfig::default() };
     let seen = RefCell::new(BTreeMap::<String, u64>::new());

@@ -1,4 +1,4 @@
-//! Subscribers: accounts, purchases, what they ask back, transfers.
+//! Accounts, purchases, reversals, refunds and transfers.
 
 use mpss_domain::accounts::{Language, Tier};
 use mpss_domain::base::ids::IssuedId;
@@ -11,7 +11,7 @@ use mpss_domain::{
 use super::draw::Draw;
 use super::walk::{CODES, Walk};
 
-/// Subscribers of a province that the walk knows.
+/// Number of subscribers per province.
 const PEOPLE: u64 = 4;
 
 /// The `n`-th subscriber of a province.
@@ -19,7 +19,7 @@ pub(crate) fn msisdn(code: u8, n: u64) -> Msisdn {
     Msisdn::new(18_900_000_000 + u64::from(code) * 10_000 + n).expect("valid")
 }
 
-/// Somebody of `code`, or of anywhere.
+/// Returns a subscriber, usually of province `code`.
 pub(crate) fn somebody(draw: &mut Draw, code: u8) -> Msisdn {
     let code = if draw.one_in(30) { draw.of(&[0, 44, 51, 99]) } else { code };
     msisdn(code, draw.below(PEOPLE))
@@ -109,12 +109,12 @@ impl Walk {
         province.ask(draw, Verb::TopUpCash(command::TopUpCash { account, amount }));
     }
 
-    /// A purchase here, by somebody at home here or elsewhere.
+    /// Places an order here, for a local or roaming subscriber.
     pub(crate) fn order(&mut self, at: usize, draw: &mut Draw) {
         self.order_of(at, None, draw);
     }
 
-    /// As [`Walk::order`], of a product.
+    /// Like [`Walk::order`], for a given product.
     pub(crate) fn order_of(&mut self, at: usize, product: Option<ProductId>, draw: &mut Draw) {
         let home = match draw.below(25) {
             0 => 0,
@@ -155,7 +155,7 @@ impl Walk {
         let placed = self.provinces[at].ask(draw, verb);
         if let mpss_domain::Outcome::Order(order) = placed {
             self.ask_home(at, order, draw);
-            // Some SPs answer at once.
+            // Some SPs respond at once.
             if draw.one_in(3) {
                 let answers = vec![(order, true)];
                 self.provinces[at]
@@ -164,7 +164,7 @@ impl Walk {
         }
     }
 
-    /// An epoch as a sender here may know it: ours, an old one, one that we do not have yet.
+    /// Returns the current epoch, an older one or a newer one.
     pub(crate) fn epoch(&self, at: usize, draw: &mut Draw) -> u64 {
         let ours = self.provinces[at].state.plan().epoch;
         match draw.below(12) {
@@ -174,7 +174,7 @@ impl Walk {
         }
     }
 
-    /// Somebody asks for a reversal or a refund.
+    /// Requests a reversal or a refund.
     pub(crate) fn ask_back(&mut self, at: usize, draw: &mut Draw) {
         let province = &mut self.provinces[at];
         let order = province.some_order(draw);

@@ -1,4 +1,4 @@
-//! One province: the real state, its reference, and what the walk knows of it.
+//! One province: the real state, its reference model, and the ids that the walk has seen.
 
 use mpss_domain::command;
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,9 +30,9 @@ pub(crate) struct Province {
     pub(crate) orders: Vec<OrderId>,
     pub(crate) refunds: Vec<(OrderId, RefundId)>,
     pub(crate) transfers: Vec<TransferId>,
-    /// Batches of cards that were asked to be loaded.
+    /// Card batches that were submitted.
     pub(crate) loads: Vec<Verb>,
-    /// Numbers of cards that came in.
+    /// Numbers of loaded cards.
     numbers: BTreeSet<(SpId, CardNumber)>,
     /// Requests that were sent, and when.
     pub(crate) sent: Vec<(Request, LogTime)>,
@@ -66,7 +66,7 @@ impl Province {
         }
     }
 
-    /// One log entry, read by both.
+    /// Applies one log entry to the state and the model.
     pub(crate) fn entry(&mut self, commands: Vec<Command>) -> Vec<Reply> {
         let (index, batch) = (self.state.index() + 1, Batch { at: self.at, commands });
         let applied = self.state.apply(index, &batch);
@@ -88,14 +88,14 @@ impl Province {
         applied.replies
     }
 
-    /// One command, with a request id or without.
+    /// Applies one command, with or without a request id.
     pub(crate) fn ask(&mut self, draw: &mut Draw, command: impl Into<Command>) -> Outcome {
         let command: Command = command.into();
         let request = (!draw.one_in(3)).then(|| self.new_request(draw, &command.verb));
         self.entry(vec![Command { request, ..command }]).remove(0).outcome
     }
 
-    /// One command that is idempotent by what it names.
+    /// Applies one command that is idempotent without a request id.
     pub(crate) fn ask_internally(&mut self, verb: Verb) -> Outcome {
         self.entry(vec![Command::internal(verb)]).remove(0).outcome
     }
@@ -107,7 +107,7 @@ impl Province {
         request
     }
 
-    /// Something that was asked before, once more: the same, or with other content under its id.
+    /// Repeats an earlier request id, with the same or other content.
     pub(crate) fn again(&mut self, draw: &mut Draw) {
         let Some(place) = self.sent.len().checked_sub(1) else { return };
         let back = if draw.one_in(2) { draw.below(8) } else { draw.below(place as u64 + 1) };
@@ -130,7 +130,7 @@ impl Province {
         }
     }
 
-    /// About the password in force, mostly; now and then wrong, or about one that was changed.
+    /// Returns a password check: usually correct, sometimes wrong or for an old password.
     pub(crate) fn verdict(&self, draw: &mut Draw, account: Option<AccountId>) -> PasswordVerdict {
         let owner = account.and_then(|id| self.state.account(id)).map(|account| account.msisdn);
         self.verdict_of(draw, owner)
@@ -143,7 +143,7 @@ impl Province {
         PasswordVerdict { verifier_version: version - stale, matches: !draw.one_in(7) }
     }
 
-    /// Somebody guesses a password, one after the other; the last may be the right one.
+    /// Submits a series of wrong passwords; the last may be correct.
     pub(crate) fn guess(&mut self, draw: &mut Draw, account: AccountId) {
         let verifier_version = self.verdict(draw, Some(account)).verifier_version;
         let times = 4 + draw.below(4);
@@ -276,7 +276,7 @@ impl Province {
         self.note(what);
     }
 
-    /// An order of ours, or one nobody took.
+    /// Returns an existing or an unknown order id.
     pub(crate) fn some_order(&self, draw: &mut Draw) -> OrderId {
         let nobody = OrderId::issue(self.at, self.id, 9_999);
         if draw.one_in(12) { nobody } else { draw.recent(&self.orders).unwrap_or(nobody) }

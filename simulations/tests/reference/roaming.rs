@@ -1,5 +1,4 @@
-//! Between provinces: a network that loses, repeats and reorders; and messages that nobody should
-//! have sent.
+//! Messages between provinces: a network that loses, duplicates and reorders them, and invalid messages.
 
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::orders::pay_request::PayRequest;
@@ -16,9 +15,9 @@ use super::walk::{CODES, Walk};
 /// A message between provinces.
 #[derive(Debug, Clone)]
 pub(crate) enum Message {
-    /// Asked of a home province; the answer goes back to the province.
+    /// A request to a home province, and the index of the sender.
     Asked(Verb, usize),
-    /// Answered.
+    /// A response.
     Answer(Verb),
 }
 
@@ -34,7 +33,7 @@ fn answer(outcome: &Outcome) -> Result<(), Refusal> {
 }
 
 impl Walk {
-    /// Asks home to pay an order that was taken here.
+    /// Requests the payment of a local order from its home province.
     pub(crate) fn ask_home(&mut self, at: usize, order: OrderId, draw: &mut Draw) {
         let Some(row) = self.provinces[at].state.order(order) else { return };
         if row.home == self.provinces[at].id {
@@ -55,7 +54,7 @@ impl Walk {
             verdict: self.provinces[home].verdict_of(draw, Some(row.msisdn)),
             kind: command::PaymentKind::Plain,
         };
-        // Whoever asks may be mistaken, or worse.
+        // The request may be wrong or malicious.
         match draw.below(40) {
             0 => request.amount = amount(draw),
             1 => request.msisdn = somebody(draw, CODES[home]),
@@ -66,7 +65,7 @@ impl Walk {
             6 => request.epoch += 1,
             _ => {}
         }
-        // Of what is no bill too, now and then: home takes the other's word for it.
+        // Occasionally for an order without a bill, because the home province trusts the sender.
         let bill = self.provinces[at].state.bill_of(order);
         let is_bill = if bill.is_some() { !draw.one_in(10) } else { draw.one_in(20) };
         let verb = if is_bill {
@@ -87,7 +86,7 @@ impl Walk {
         self.net.push((to, message));
     }
 
-    /// A message that is long forgotten turns up again.
+    /// Redelivers a very old message.
     pub(crate) fn long_ago(&mut self, draw: &mut Draw) {
         if let Some(place) = (self.asked.len() as u64).checked_sub(1) {
             let place = usize::try_from(draw.below(place + 1)).expect("small");
@@ -95,7 +94,7 @@ impl Walk {
         }
     }
 
-    /// What the outbox of a province forwards, again and again.
+    /// Sends the requests in a province's outbox, possibly again.
     pub(crate) fn send(&mut self, at: usize, draw: &mut Draw) {
         let rows: Vec<_> = self.provinces[at].state.effects_from(EffectId(0)).map(|row| row.effect.clone()).collect();
         for effect in rows {
@@ -132,7 +131,7 @@ impl Walk {
         }
     }
 
-    /// A message arrives: any of those under way, which may stay, or be lost.
+    /// Delivers, duplicates or drops a message in flight.
     pub(crate) fn deliver(&mut self, draw: &mut Draw) {
         for _ in 0..=draw.below(3) {
             if self.net.is_empty() {
@@ -173,7 +172,7 @@ impl Walk {
         self.net.push((from, Message::Answer(verb)));
     }
 
-    /// Anything at all, about anything there is.
+    /// Applies an arbitrary command about an arbitrary row.
     pub(crate) fn meddle(&mut self, at: usize, draw: &mut Draw) {
         let other = draw.of(&[0, 1, 2]);
         let order = self.provinces[if draw.one_in(2) { at } else { other }].some_order(draw);
@@ -240,7 +239,7 @@ impl Walk {
         self.provinces[at].ask(draw, verb);
     }
 
-    /// One that was made, one of an order, one nobody heard of, one that is very old.
+    /// Returns a payment id: recorded, of an order, unknown, or very old.
     fn some_payment(&self, at: usize, other: usize, draw: &mut Draw) -> PaymentId {
         let province = &self.provinces[at];
         let made: Vec<_> = province.state.payments().map(|payment| payment.id).collect();

@@ -15,7 +15,7 @@ const HOUR_MS: u64 = 3_600_000;
 const DAY_MS: u64 = 24 * HOUR_MS;
 
 impl Walk {
-    /// SPs, goods on sale, some subscribers with money.
+    /// Creates SPs, published products and funded accounts.
     pub(crate) fn set_the_scene(&mut self, at: usize, draw: &mut Draw) {
         let code = CODES[at];
         let province = &mut self.provinces[at];
@@ -76,7 +76,7 @@ impl Walk {
         let unknown = ProductId::issue(province.at, province.id, 9_999);
         let product = if draw.one_in(12) { unknown } else { draw.recent(&province.products).unwrap_or(unknown) };
         let by = draw.of(&["u", "r"]).parse().expect("a name");
-        // What is next for it, mostly, so that something stays on sale.
+        // Usually the next step of the workflow, so that some products stay on sale.
         let status = province.state.product(product).map(|product| product.status.clone());
         let suspended = province.state.sp(sp).is_some_and(|sp| sp.suspended);
         let verb = match draw.below(12) {
@@ -131,7 +131,7 @@ impl Walk {
         province.ask(draw, mpss_domain::Command::named(by, verb));
     }
 
-    /// A number plan, a number that is carried away or back, a policy.
+    /// Changes the number plan, a porting or a policy.
     pub(crate) fn rules_move(&mut self, at: usize, draw: &mut Draw) {
         let verb = match draw.below(9) {
             0..=2 => Verb::InstallNumberPlan(Box::new(self.plan(at, draw))),
@@ -146,7 +146,7 @@ impl Walk {
         self.provinces[at].ask(draw, verb);
     }
 
-    /// Small ceilings, so that they are reached; now and then one that makes no sense, or is not newer.
+    /// Returns a policy with limits low enough to be reached; occasionally invalid or outdated.
     fn bill_policy(&self, at: usize, draw: &mut Draw) -> BillPolicy {
         let mut policy = self.provinces[at].state.bill_policy().clone();
         policy.version += draw.below(3);
@@ -162,8 +162,7 @@ impl Walk {
         policy
     }
 
-    /// The right one, mostly; or one in which somebody lives elsewhere, or nowhere, or that is in
-    /// disorder.
+    /// Returns a plan: usually correct, sometimes with moved, missing or unordered ranges.
     fn plan(&self, at: usize, draw: &mut Draw) -> NumberPlan {
         let range = |code: u8, province: u8, operator| {
             let first = 1_890_000 + u32::from(code);
@@ -180,7 +179,7 @@ impl Walk {
         }
         let old = self.provinces[at].state.plan();
         let mut plan = NumberPlan { epoch: old.epoch + u64::from(!draw.one_in(5)), ranges, ..NumberPlan::default() };
-        // A plan may say otherwise of a number that was carried.
+        // A plan may override a porting.
         if let Some((msisdn, ported)) = old.ported.iter().next()
             && draw.one_in(2)
         {

@@ -1,4 +1,4 @@
-//! One life of three provinces, step by step.
+//! One random walk of three provinces.
 
 use mpss_domain::command;
 use std::collections::BTreeMap;
@@ -15,9 +15,9 @@ pub(crate) const CODES: [u8; 3] = [0, 44, 51];
 
 pub(crate) struct Walk {
     pub(crate) provinces: Vec<Province>,
-    /// Under way between provinces: to whom, and what.
+    /// Messages in flight, with their destination.
     pub(crate) net: Vec<(usize, Message)>,
-    /// Everything that was ever asked of another province.
+    /// All requests ever sent between provinces.
     pub(crate) asked: Vec<(usize, Message)>,
 }
 
@@ -28,7 +28,7 @@ impl Walk {
             net: Vec::new(),
             asked: Vec::new(),
         };
-        // Something to begin with, so that short lives are not spent on opening accounts.
+        // Initial data, so that short walks do more than open accounts.
         let mut draw = Draw::new(7);
         for at in 0..CODES.len() {
             walk.set_the_scene(at, &mut draw);
@@ -39,7 +39,7 @@ impl Walk {
     pub(crate) fn step(&mut self, step: u64) {
         let mut draw = Draw::new(step);
         let at = usize::try_from(draw.below(3)).expect("small");
-        // The national platform is nobody's home.
+        // The national platform is no subscriber's home.
         let home = if draw.one_in(25) { 0 } else { draw.of(&[1, 2]) };
         match draw.below(76) {
             0..=2 => self.account_moves(home, &mut draw),
@@ -84,7 +84,8 @@ impl Walk {
         all
     }
 
-    /// Moments, mostly; sometimes hours, days, months. Clocks of provinces differ, and go back.
+    /// Advances time, usually briefly, sometimes by hours, days or months. The provinces' clocks differ and may go
+    /// back.
     fn pass_time(&mut self, draw: &mut Draw) {
         let ms = match draw.below(40) {
             0..=25 => draw.below(10_000),
@@ -109,7 +110,7 @@ impl Walk {
         }
     }
 
-    /// The moment at which a window ends, or one beside it.
+    /// Moves time to the end of a window, or next to it.
     fn edge_of_a_window(&mut self, at: usize, draw: &mut Draw) {
         let province = &mut self.provinces[at];
         let policy = province.state.policy().clone();
@@ -157,7 +158,7 @@ impl Walk {
         ]);
     }
 
-    /// A log entry of several commands that know nothing of each other.
+    /// Applies a log entry of several independent commands.
     fn many_at_once(&mut self, at: usize, draw: &mut Draw) {
         let province = &mut self.provinces[at];
         let mut commands = Vec::new();
@@ -186,7 +187,7 @@ impl Walk {
         province.entry(commands);
     }
 
-    /// SPs answer delivery notices, most of them yes.
+    /// Responds to delivery webhooks, usually with an acceptance.
     fn answer_notices(&mut self, at: usize, draw: &mut Draw) {
         let province = &mut self.provinces[at];
         let notices = province.state.effects_from(EffectId(0)).filter_map(|row| match row.effect {

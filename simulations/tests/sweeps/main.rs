@@ -1,4 +1,4 @@
-//! The gate's simulations: pinned runs and sweeps over fixed seeds. `.ci/run sweeps` runs them; `cargo test` does not.
+//! Simulations for CI: pinned runs and sweeps over fixed seeds. `.ci/run sweeps` runs them; `cargo test` does not.
 
 mod edge;
 mod one_party_dead;
@@ -80,7 +80,7 @@ fn trace_depends_on_the_seed_and_not_on_the_log_level() {
 }
 
 #[test]
-fn a_country_in_bad_weather_keeps_every_promise() {
+fn short_runs_with_every_fault_violate_no_property() {
     let report = passes(&["sweep", "--seeds", "1..8", "--seconds", "30", "--require", "nothing"]);
     assert!(report.contains("8 seeds, 0 violations"), "{report}");
     assert_model_compared(&report, 100);
@@ -88,11 +88,11 @@ fn a_country_in_bad_weather_keeps_every_promise() {
 }
 
 #[test]
-fn cards_and_tickets_keep_every_promise_and_all_of_it_happens() {
+fn cards_and_tickets_are_covered_and_violate_no_property() {
     let report = passes(&["sweep", "goods", "--seeds", "10..14", "--seconds", "30", "--require", "nothing"]);
     assert!(report.contains("5 seeds, 0 violations"), "{report}");
     assert_model_compared(&report, 100);
-    // What each of the properties needs to have something to look at.
+    // The properties are vacuous unless these events occur.
     for happened in [
         "cards shown",
         "cards sold out",
@@ -110,7 +110,7 @@ fn cards_and_tickets_keep_every_promise_and_all_of_it_happens() {
 }
 
 #[test]
-fn days_are_closed_and_all_of_the_finance_desks_work_happens() {
+fn accounting_is_covered_and_closes_every_day() {
     let report = passes(&["sweep", "accounting", "--seeds", "1..2", "--require", "nothing"]);
     assert!(report.contains("2 seeds, 0 violations"), "{report}");
     assert_model_compared(&report, 5);
@@ -131,7 +131,7 @@ fn days_are_closed_and_all_of_the_finance_desks_work_happens() {
 }
 
 #[test]
-fn whatever_failed_once_is_looked_for_again() {
+fn pinned_runs_violate_no_property() {
     let report = passes(&["pinned"]);
     assert!(report.contains(" pinned runs, 0 violations"), "{report}");
 }

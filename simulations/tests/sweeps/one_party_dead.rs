@@ -1,5 +1,5 @@
-//! Any single party is dead for as long as it likes: whatever does not need it goes on meanwhile, and what needs it
-//! comes to its end once it is back; nothing is lost and nothing is done twice (all properties are checked).
+//! Outage of any single party: flows that do not need it continue, and the others complete once it is back. All
+//! properties are checked.
 
 #![allow(clippy::expect_used, reason = "a test")]
 
@@ -7,18 +7,18 @@ use mpss_simulations::record::{Ending, Record, Verdict};
 use mpss_simulations::run::{RunPlan, run};
 use mpss_simulations::scenario::Scenario;
 
-/// Dead from then on, for so long, in virtual milliseconds.
+/// Start and duration of the outage, in virtual ms.
 const FROM_MS: u64 = 8_000;
 const DEAD_MS: u64 = 20_000;
-/// By then whoever finds a silent party has found it: leaders are elected, circuits are open.
+/// Time within which the outage is detected: leaders are elected and circuit breakers are open.
 const NOTICED_MS: u64 = 5_000;
-/// What does not need the dead party is answered within.
+/// Maximum response time of the unaffected flows.
 const ANSWERED_MS: u64 = 15_000;
 
 /// Weights of a workload with every flow.
 const EVERYTHING: &str = "local = 200\nroaming = 160\nnational = 60\ntransfer = 80\nbill = 120\ncard = 120\naward = 60\n\
     cards = 60\ntickets = 60\nbills = 60\nrecharge = 80\nupp = 120";
-/// And when they have learned that nothing national is to be had: who waits for it does nothing else.
+/// Weights with few national purchases, because a subscriber who waits for one does nothing else.
 const NOTHING_NATIONAL: &str = "local = 200\nroaming = 160\nnational = 4\ntransfer = 80\nrecharge = 80";
 
 fn lives_without(kind: &str, target: &str, strength: u64, habits: &str) -> Record {
@@ -48,7 +48,7 @@ targets = ["{target}"]
     run(&RunPlan { scenario, seed: 7, recorded: false, echo: false })
 }
 
-/// It passed, and `flows` went on where `here` says, while the party was dead.
+/// Asserts that the run passed, and that `flows` continued during the outage in the provinces that `here` selects.
 fn go_on(record: &Record, flows: &[&str], here: impl Fn(&str) -> bool) {
     assert_eq!(record.verdict, Verdict::Passed, "{:#?}", record.violations);
     assert!(!record.faults.is_empty(), "it was never dead");
@@ -79,7 +79,7 @@ fn without_sps() {
 }
 
 #[test]
-fn without_the_sms_centre() {
+fn without_the_smsc() {
     let flows = ["local", "roaming", "national", "transfer", "bill", "card", "recharge", "upp", "tickets", "bills"];
     go_on(&lives_without("smsc_loses", "all", ALWAYS, EVERYTHING), &flows, everywhere);
 }

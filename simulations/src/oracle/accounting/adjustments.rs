@@ -1,5 +1,5 @@
-//! An adjustment posts once (accounting 4.3), and so does a settlement (5.5): in the entry that approves it, exactly what it
-//! says, however often it is approved; and what waited for a second person has had another one than its maker.
+//! An adjustment (accounting 4.3) or settlement (5.5) posts exactly its amounts, once, in the entry that approves it.
+//! If it needs approval, the checker is not the maker.
 
 use std::collections::BTreeMap;
 
@@ -12,14 +12,13 @@ use super::{Pairing, accounted, in_entry};
 use crate::oracle::{Property, Seen};
 use crate::tally::Tally;
 
-/// See the module.
 pub(super) struct Adjustments {
     tally: Tally,
     adjustments: BTreeMap<AdjustmentId, AdjustmentStatus>,
     settlements: BTreeMap<SettlementId, SettlementStatus>,
 }
 
-/// Who posts, and by how much: an adjustment debits its first account, a settlement credits `payouts_under_way`.
+/// Postings by source: an adjustment debits its first account, a settlement credits the account of payouts in flight.
 type Postings = Pairing<(AnyId, LedgerAccount, Money)>;
 
 fn are_two(maker: &str, checker: &str) -> bool {
@@ -90,7 +89,7 @@ impl Property for Adjustments {
                 JournalBody::Posted { reason: PostingReason::Adjustment(id), postings, .. } => {
                     let item = postings.iter().find(|(account, _)| *account == LedgerAccount::Suspense);
                     match item.or(postings.first()) {
-                        // The answer to its call, which gives money back.
+                        // The response to its refund call.
                         None | Some((LedgerAccount::RailReturning(_), _)) => {}
                         Some(&(account, debit)) => due.found((AnyId::of(*id), account, debit)),
                     }

@@ -1,5 +1,5 @@
-//! Of *a charge has one record*: the CDR files of a province, as the journal ends them and as a collector finds them in the
-//! folder of each node (accounting 1.3, 1.5).
+//! Compares the CDR files in each node's directory with the journal (accounting 1.3, 1.5). Part of the property of
+//! charging records.
 
 use std::ops::Range;
 
@@ -9,23 +9,23 @@ use mpss_domain::{BusinessDay, JournalRecord, ProvinceId};
 
 use crate::country::Country;
 
-/// The folder on a node's disk.
+/// The CDR directory on a node's disk.
 const FOLDER: &str = "cdr";
 
-/// What the journal of a province has said.
+/// The CDRs and files of one province, according to its journal.
 #[derive(Default)]
 pub(super) struct CdrFiles {
     records: Vec<(BusinessDay, Cdr)>,
-    /// Day of each file, and the places of its records.
+    /// Day of each file, and the range of its records.
     files: Vec<(BusinessDay, Range<usize>)>,
 }
 
-/// The names that a collector sees.
+/// Returns the file names that a collector sees on `machine`.
 fn names_on(country: &Country, machine: &str) -> Vec<String> {
     country.device(machine).names(FOLDER).into_iter().filter(|name| !name.starts_with('.')).collect()
 }
 
-/// True when every node of a province has so many files.
+/// Returns `true` if every node of a province has `files` files.
 pub(super) fn are_written(country: &Country, province: ProvinceId, files: u64) -> bool {
     country.names_of(province).iter().all(|machine| names_on(country, machine).len() as u64 >= files)
 }
@@ -35,7 +35,7 @@ fn digits(day: BusinessDay) -> String {
 }
 
 impl CdrFiles {
-    /// Reads the next record of the journal; gives what is wrong with it.
+    /// Processes the next journal record and returns a violation, if any.
     pub(super) fn follow(&mut self, record: &JournalRecord) -> Option<String> {
         match &record.body {
             JournalBody::Charged(cdr) => {
@@ -56,7 +56,7 @@ impl CdrFiles {
         }
     }
 
-    /// The folders of a province's nodes against the journal, and against each other.
+    /// Compares the directories of a province's nodes with the journal and with each other.
     pub(super) fn compare(&self, country: &Country, province: ProvinceId) -> Vec<String> {
         let name =
             |(number, (day, _)): (u64, &(BusinessDay, _))| format!("CDR-{province}-{}-{number:010}.txt", digits(*day));
@@ -86,7 +86,7 @@ impl CdrFiles {
         wrong
     }
 
-    /// Reads a file as billing would: the fields that bill, and the counts and sums around them.
+    /// Parses a file as billing would, and checks its billing fields, counts and sums.
     fn read(&self, place: usize, text: &str) -> Option<String> {
         let (day, places) = &self.files[place];
         let (records, day) = (&self.records[places.clone()], digits(*day));

@@ -1,6 +1,6 @@
-//! One event, one charging record (accounting 1.1): whatever moves a subscriber's money, in a wallet or at a rail, has its
-//! record in the same entry, and nothing else has one; no event has two in the nation; they are numbered without a gap, and
-//! stand in the files of every node.
+//! Each event has one charging record (accounting 1.1). Every movement of a subscriber's money, in a wallet or on a
+//! rail, has its record in the same entry, and nothing else has one. Records are unique nationwide, numbered without
+//! gaps, and present in the files of every node.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,20 +15,19 @@ use super::record_sums::is_of_wallet;
 use super::{Pairing, accounted, in_entry};
 use crate::oracle::{AtRest, Property, Seen};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Charges {
     files: BTreeMap<ProvinceId, CdrFiles>,
-    /// Events that have their record; the rest of a payment that was not charged is known by the payment.
+    /// Events that have a record. The uncharged remainder of a payment is identified by the payment.
     events: BTreeSet<(CdrKind, AnyId)>,
-    /// Calls whose approval was seen.
+    /// Calls that have been approved.
     approved: BTreeSet<CallId>,
 }
 
-/// Type, subscriber and amount of a record, and the call when the money is outside.
+/// Type, subscriber and amount of a record, and the call if the account is external.
 type Charge = (CdrKind, Msisdn, Money, Option<CallId>);
 
-/// The type of the record for a wallet that is debited by `debit`, or credited.
+/// Returns the record type for a wallet posting. A negative `debit` is a credit.
 fn kind_of_posting(reason: &PostingReason, debit: Money) -> Option<CdrKind> {
     Some(match (reason, debit.is_positive()) {
         (PostingReason::Purchase(_), true) => CdrKind::Charge,
@@ -46,7 +45,7 @@ fn kind_of_posting(reason: &PostingReason, debit: Money) -> Option<CdrKind> {
     })
 }
 
-/// The type of the record for a call that is done; none when it moves no money, or that of a wallet.
+/// Returns the record type for a completed call, or `None` if the call moves no money or only a wallet's.
 fn kind_of_call(entry: &AppliedEntry<'_>, id: CallId) -> Option<Charge> {
     let call = entry.state.call(id)?;
     let kind = match (call.step, entry.state.purpose_of(call)) {
@@ -64,13 +63,13 @@ fn kind_of_call(entry: &AppliedEntry<'_>, id: CallId) -> Option<Charge> {
 }
 
 impl Charges {
-    /// What the entry did to subscribers' money, against its records.
+    /// Matches the entry's movements of subscribers' money with its records.
     fn pair(&mut self, entry: &AppliedEntry<'_>) -> Vec<String> {
         let (mut charges, mut wrong) = (Pairing::<Charge>::new(), Vec::new());
         let adjusts = entry.journal.iter().any(|record| matches!(record.body, JournalBody::Adjusted(_)));
         for record in entry.journal {
             match &record.body {
-                // What goes from a closed account to the subscriber's next one stays where it was.
+                // Money that moves from a closed account to the subscriber's next one is not a charge.
                 JournalBody::Posted { reason: PostingReason::PayOut(_), postings, .. }
                     if postings.iter().all(|(account, _)| matches!(account, LedgerAccount::Wallet(_))) => {}
                 JournalBody::Posted { reason, postings, .. } => {
@@ -90,7 +89,7 @@ impl Charges {
                 }
                 JournalBody::Charged(cdr) => {
                     let call = cdr.call.and_then(|id| entry.state.call(id));
-                    // A late record: a file has said that a call in doubt was done.
+                    // A late record: a reconciliation file has confirmed a call that was in doubt.
                     let is_late = adjusts && call.is_some_and(|call| call.phase == Phase::Abandoned);
                     if !is_late {
                         charges.found((cdr.kind, cdr.msisdn, cdr.amount, cdr.call));
@@ -121,7 +120,7 @@ impl Property for Charges {
 
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
         let Some((province, entry)) = accounted(seen) else { return Vec::new() };
-        // Commands before the raise, in the same entry, have no records.
+        // Commands that precede the version change in the same entry have no records.
         let mut wrong = if self.files.contains_key(&province) { self.pair(entry) } else { Vec::new() };
         let files = self.files.entry(province).or_default();
         wrong.extend(entry.journal.iter().filter_map(|record| files.follow(record)));

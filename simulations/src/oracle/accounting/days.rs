@@ -1,5 +1,6 @@
-//! A day is closed once (accounting 2, 6): it is cut by the first entry after midnight before anything else, so that nothing of it
-//! stands behind its cut; at rest it has one certificate, and its positions are the lines of the provinces and net to zero.
+//! A day is closed once (accounting 2, 6). The cut precedes everything else in the first entry after midnight. At the
+//! end of the run each day has one certificate, and its positions equal the provinces' clearing entries and net to
+//! zero.
 
 use std::collections::BTreeMap;
 
@@ -12,23 +13,22 @@ use super::{accounted, in_entry};
 use crate::oracle::{AtRest, Property, Seen};
 use crate::tally::Tally;
 
-/// See the module.
 pub(super) struct Days {
     tally: Tally,
     provinces: BTreeMap<ProvinceId, Diary>,
-    /// What all provinces together are owed by the positions of each day, in fen.
+    /// Sum of all provinces' positions for each day, in fen.
     nets: BTreeMap<BusinessDay, i128>,
 }
 
-/// The days of one province, by its journal.
+/// The business days of one province, according to its journal.
 #[derive(Default)]
 struct Diary {
     open: BusinessDay,
     /// The oldest day without a certificate.
     uncertified: BusinessDay,
-    /// Charging records so far, and before the open day.
+    /// Number of charging records in total, and before the open day.
     records: (u64, u64),
-    /// What each other province owes by the lines of each day, less the positions that were posted with it; in fen.
+    /// Debt of each other province per day, in fen: its clearing entries minus the posted positions.
     owed: BTreeMap<(ProvinceId, BusinessDay), i128>,
 }
 
@@ -125,7 +125,7 @@ impl Property for Days {
                 wrong.push(format!("{province}: {} is cut and not certified: {status:?}", diary.uncertified));
                 continue;
             }
-            // The part of a province that was late comes with a later day.
+            // The position of a late province is posted with a later day.
             let mut left = BTreeMap::<ProvinceId, i128>::new();
             for ((peer, _), owed) in diary.owed.iter().filter(|((_, day), _)| *day < diary.open) {
                 *left.entry(*peer).or_default() += owed;

@@ -1,5 +1,5 @@
-//! Of *lines are on both sides*: an order is priced by the plan of the day of its delivery, and its lines say at any time the fee
-//! and the shares of what is left of it (accounting 5.1).
+//! An order is priced by the fee plan of its delivery day, and its clearing entries always show the fee and shares of
+//! its unrefunded amount (accounting 5.1). Part of the property of clearing entries.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,11 +14,11 @@ use super::{lines_of, signed};
 
 const MILLION: i128 = 1_000_000;
 
-/// Orders that were delivered, in fen.
+/// Fees of delivered orders, in fen.
 #[derive(Default)]
 pub(super) struct Fees {
     sales: BTreeMap<OrderId, Sale>,
-    /// What each SP has delivered in each month.
+    /// Delivered amount per SP and month.
     months: BTreeMap<(SpId, u32), i128>,
 }
 
@@ -26,11 +26,11 @@ pub(super) struct Fees {
 struct Sale {
     amount: i128,
     left: i128,
-    /// By the plan: the fee of the whole, whether it stays whatever is refunded, and who shares.
+    /// According to the plan: the full fee, whether refunds leave it unchanged, and the revenue shares.
     fee: i128,
     keeps_fee: bool,
     shares: Vec<(SpId, u32)>,
-    /// By the lines: the fee that is kept, and what has moved to each SP.
+    /// According to the clearing entries: the net fee, and the amount moved to each SP.
     charged: i128,
     moved: BTreeMap<SpId, i128>,
 }
@@ -39,7 +39,7 @@ fn half_up(parts: i128, by: i128) -> i128 {
     parts / by + i128::from(parts % by * 2 >= by)
 }
 
-/// The fee of an order, fen by fen at the rate of its tier.
+/// Returns the fee of an order, charging each fen at the rate of its tier.
 fn fee_by(rule: &FeeRule, amount: i128, before: i128) -> i128 {
     let rate = |fen: i128| {
         let tier = rule.tiers.iter().find(|tier| tier.upto.is_none_or(|upto| fen <= i128::from(upto.as_fen())));
@@ -68,7 +68,7 @@ impl Sale {
         }
     }
 
-    /// True when the lines say what the plan does.
+    /// Returns `true` if the clearing entries agree with the plan.
     fn is_right(&self, seller: SpId) -> bool {
         let fee = if self.keeps_fee { self.fee } else { half_up(self.fee * self.left, self.amount.max(1)) };
         let whole = (self.left - fee).max(0);
@@ -83,7 +83,7 @@ impl Sale {
 }
 
 impl Fees {
-    /// Reads the lines of an entry; gives what is wrong with them.
+    /// Processes the clearing entries of a log entry and returns the violations.
     pub(super) fn follow(&mut self, entry: &AppliedEntry<'_>) -> Vec<String> {
         let mut changed = BTreeSet::new();
         for line in lines_of(entry) {
@@ -96,7 +96,7 @@ impl Fees {
                 self.sales.insert(order, Sale::priced(entry.state, order, fen, *month));
                 *month += fen;
             }
-            // It may have been delivered before there were lines.
+            // The order may predate the start of accounting.
             let Some(sale) = self.sales.get_mut(&order) else { continue };
             match line.kind {
                 LineKind::Sale => sale.charged = fee,

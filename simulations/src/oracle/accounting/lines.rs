@@ -1,5 +1,6 @@
-//! A line is what the other side has too (accounting 2, 3.1). Two provinces have the same lines under the day of the one that
-//! was asked; an SP has a sale when it has delivered, and not before; the lines of a rail are in that party's own books.
+//! Clearing entries match the counterparty's (accounting 2, 3.1). Two provinces have the same entries, under the
+//! responder's business day. An SP's sale is entered at delivery and not before. A rail's entries match that provider's
+//! books.
 
 use std::collections::BTreeMap;
 
@@ -15,26 +16,25 @@ use super::fees::Fees;
 use super::{Pairing, accounted, in_entry, lines_of, signed, states};
 use crate::oracle::{AtRest, Property, Seen};
 
-/// How far the log times of two provinces may be apart, in ms.
+/// Maximum difference between the log times of two provinces, in ms.
 const APART_MAX_MS: u64 = 12_000;
 
-/// An event between provinces: who was asked, who asked, and what for.
+/// An event between provinces: responder, requester, kind and id.
 type Event = (ProvinceId, ProvinceId, LineKind, AnyId);
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Lines {
-    /// Of each province, the time from which on its events with others have lines for sure.
+    /// For each province, the time from which all its events with other provinces have clearing entries.
     since: BTreeMap<ProvinceId, LogTime>,
     last: BTreeMap<(ProvinceId, Counterparty), u64>,
-    /// Amount and day of each event, by the asking side and by the asked one.
+    /// Amount and day of each event, as recorded by the requester and by the responder.
     events: BTreeMap<Event, [Option<(Money, BusinessDay)>; 2]>,
-    /// What the system behind a rail has taken by the lines, in fen.
+    /// Amount that each rail's provider has debited according to the clearing entries, in fen.
     rails: BTreeMap<(ProvinceId, Counterparty), i128>,
     fees: Fees,
 }
 
-/// What happened to delivered orders, against the lines of their SPs.
+/// Matches the events of delivered orders with their SPs' clearing entries.
 fn sales(entry: &AppliedEntry<'_>) -> impl Iterator<Item = String> + use<> {
     let mut sales = Pairing::<(Counterparty, LineKind, OrderId, Money)>::new();
     for record in entry.journal {
@@ -58,7 +58,8 @@ fn sales(entry: &AppliedEntry<'_>) -> impl Iterator<Item = String> + use<> {
     sales.unpaired("line")
 }
 
-/// From when on a province that begins accounting now has both sides of its events: at once when it has had no trade.
+/// Returns the time from which a province that starts accounting now has both sides of every event; immediately if it
+/// has no trade yet.
 fn beginning(state: &State) -> LogTime {
     let has_cleared = state.trial_balance().lines.iter().any(|line| line.name.starts_with("due_"));
     let has_traded = has_cleared || state.orders().next().is_some() || state.payments().next().is_some();
@@ -85,7 +86,7 @@ impl Lines {
                 if sides[usize::from(asked)].replace((line.amount, line.day)).is_some() {
                     return Some(format!("its event has a line already: {line:?}"));
                 }
-                // The asked side's line is committed before its answer leaves.
+                // The responder commits its entry before it responds.
                 (!asked && is_compared && sides[0] != sides[1])
                     .then(|| format!("{} {id} is {:?} here, and {:?} at {peer}", line.kind.name(), sides[0], sides[1]))
             }
@@ -110,7 +111,7 @@ impl Property for Lines {
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
         let Some((province, entry)) = accounted(seen) else { return Vec::new() };
         let mut wrong = Vec::new();
-        // Commands before the raise, in the same entry, have no lines.
+        // Commands that precede the version change in the same log entry have no clearing entries.
         if self.since.contains_key(&province) {
             wrong.extend(sales(entry));
         }
@@ -129,7 +130,7 @@ impl Property for Lines {
             })
             .collect();
         for (province, state) in states(rest.country) {
-            // A repair would make the lines agree, and no correct program needs one.
+            // A repair would hide a disagreement, and a correct implementation needs none.
             let repaired = state.days().flat_map(|day| &day.disagreements);
             wrong.extend(repaired.map(|(peer, what)| format!("{province} has disagreed with {peer}: {what}")));
             for party in [Counterparty::Bank, Counterparty::Ismp, Counterparty::Recharge, Counterparty::UppAccounts] {

@@ -1,5 +1,5 @@
-//! The properties of accounting (accounting 9.13). Each computes from the journal, and from the books of the parties outside,
-//! what must be so; none calls the checks that the product makes of itself.
+//! Properties of accounting (accounting 9.13). Each derives its expectation from the journal and the external parties'
+//! books, and none uses the product's own checks.
 
 mod adjustments;
 mod cdr_files;
@@ -35,7 +35,7 @@ pub(super) fn all(tally: &Tally) -> [Box<dyn Property>; 6] {
     ]
 }
 
-/// True when the work beside the log is done: files matched, days closed, CDR files written.
+/// Returns `true` if all files are matched, all days closed and all CDR files written.
 pub(super) fn is_done(country: &Country) -> bool {
     states(country).into_iter().all(|(province, state)| {
         state.next_to_match().is_none()
@@ -44,13 +44,13 @@ pub(super) fn is_done(country: &Country) -> bool {
     })
 }
 
-/// The state of each province that has a leader.
+/// Returns the state of each province that has a leader.
 fn states(country: &Country) -> Vec<(ProvinceId, State)> {
     let state = |province: &ProvinceId| Some((*province, country.read(&country.leader(*province)?, State::clone)?));
     country.plan().provinces.iter().filter_map(state).collect()
 }
 
-/// An entry that is applied for the first time.
+/// Returns the entry if it is applied for the first time.
 fn accounted<'a>(seen: &Seen<'a>) -> Option<(ProvinceId, &'a AppliedEntry<'a>)> {
     match *seen {
         Seen::Applied { province, entry, first: true, .. } => Some((province, entry)),
@@ -58,7 +58,7 @@ fn accounted<'a>(seen: &Seen<'a>) -> Option<(ProvinceId, &'a AppliedEntry<'a>)> 
     }
 }
 
-/// The lines of an entry.
+/// Returns the clearing entries of a log entry.
 fn lines_of<'a>(entry: &AppliedEntry<'a>) -> impl Iterator<Item = &'a ClearingLine> + use<'a> {
     entry.journal.iter().filter_map(|record| match &record.body {
         JournalBody::Cleared(line) => Some(&**line),
@@ -66,14 +66,14 @@ fn lines_of<'a>(entry: &AppliedEntry<'a>) -> impl Iterator<Item = &'a ClearingLi
     })
 }
 
-/// A line's amount in fen, negative when it goes against the usual direction of trade with its counterparty.
+/// Returns a clearing entry's amount in fen, negative if it opposes the usual direction of trade with its counterparty.
 fn signed(line: &ClearingLine) -> i128 {
     use LineKind::*;
     let is_back = matches!(line.kind, Reversal | Refund | Void | Credit | CashOut | ShareOut);
     i128::from(line.amount.as_fen()) * if is_back { -1 } else { 1 }
 }
 
-/// Two lists that must hold the same, in whatever order.
+/// Two multisets that must be equal.
 struct Pairing<T>(BTreeMap<T, i64>);
 
 impl<T: Ord + Debug> Pairing<T> {
@@ -89,7 +89,7 @@ impl<T: Ord + Debug> Pairing<T> {
         *self.0.entry(what).or_default() -= 1;
     }
 
-    /// A sentence for each that is in one list more often; `thing` is what is looked for.
+    /// Describes each element that occurs more often in one multiset. `thing` names the expected counterpart.
     fn unpaired(self, thing: &'static str) -> impl Iterator<Item = String> {
         self.0.into_iter().filter(|(_, more)| *more != 0).map(move |(what, more)| match more {
             1.. => format!("there is no {thing} for {what:?}"),
@@ -98,7 +98,7 @@ impl<T: Ord + Debug> Pairing<T> {
     }
 }
 
-/// Says where it was found.
+/// Prefixes violations with their province and log index.
 fn in_entry(province: ProvinceId, entry: &AppliedEntry<'_>, wrong: Vec<String>) -> Vec<String> {
     wrong.into_iter().map(|what| format!("entry {} of {province}: {what}", entry.index)).collect()
 }

@@ -1,5 +1,5 @@
-//! Charging records and lines sum to the books (accounting 1.2, 6.2): records to `wallets`, at every cut and at rest; lines to
-//! what trade has put on the account of their counterparty.
+//! Charging records and clearing entries sum to the ledger (accounting 1.2, 6.2): records to `wallets`, at every cut
+//! and at the end of the run; clearing entries to the trade balance of their counterparty's account.
 
 use std::collections::BTreeMap;
 
@@ -13,27 +13,26 @@ use mpss_domain::{AccountKind, LedgerAccount, ProvinceId, RailName};
 use super::{accounted, in_entry, lines_of, signed, states};
 use crate::oracle::{AtRest, Property, Seen};
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct RecordSums {
-    /// What the wallets of each province hold by its records, in fen.
+    /// Total wallet balance of each province according to its records, in fen.
     wallets: BTreeMap<ProvinceId, i128>,
-    /// Debit of each account by the lines, in fen.
+    /// Debit of each account according to the clearing entries, in fen.
     debits: BTreeMap<(ProvinceId, LedgerAccount), i128>,
 }
 
-/// True when a record is about stored value that is kept here.
+/// Returns `true` if a record concerns stored value held by this platform.
 pub(super) fn is_of_wallet(cdr: &Cdr) -> bool {
     cdr.account == AccountKind::StoredValue && cdr.source != Source::Rail(RailName::Upp)
 }
 
-/// The account that a line stands on, and by how much it debits it; none for what is no trade. A province is one account here,
-/// its `due_from`.
+/// Returns the account of a clearing entry and its debit, or `None` if the entry is not trade. A province counts as one
+/// account, its `due_from`.
 pub(super) fn debit_of(line: &ClearingLine) -> Option<(LedgerAccount, i128)> {
     let fen = signed(line);
     Some(match (&line.counterparty, line.detail, line.kind) {
         (&Counterparty::Province(peer), Detail::Province { asked, .. }, kind) => {
-            // Who is asked to pay owes; who is asked to credit is owed.
+            // The responder to a payment owes; the responder to a credit is owed.
             let owes = asked != matches!(kind, LineKind::Transfer | LineKind::Prize);
             (LedgerAccount::DueFrom(peer), if owes { -fen } else { fen })
         }

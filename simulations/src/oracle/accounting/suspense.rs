@@ -1,5 +1,5 @@
-//! `suspense` is the sum of its open items, after every entry (accounting 4.2); and at rest the differences with money are the
-//! errors that were planted in the files in force, and no others.
+//! After every entry, `suspense` equals the sum of its open items (accounting 4.2). At the end of the run, the monetary
+//! differences are exactly the errors injected into the active files.
 
 use std::collections::BTreeMap;
 
@@ -12,12 +12,11 @@ use super::{Pairing, accounted, in_entry, states};
 use crate::oracle::{AtRest, Property, Seen};
 use crate::people::Planted;
 
-/// See the module.
 #[derive(Default)]
 pub(super) struct Suspense {
-    /// Its credit in each province by the postings, in fen.
+    /// Credit of the suspense account in each province according to the postings, in fen.
     credits: BTreeMap<ProvinceId, Money>,
-    /// What was parked for each difference by the postings, in fen.
+    /// Amount parked for each difference according to the postings, in fen.
     parked: BTreeMap<DifferenceId, Money>,
 }
 
@@ -73,7 +72,7 @@ impl Property for Suspense {
                 if parked != row.fen {
                     wrong.push(format!("{province}: {} differs by {}, and {parked} is parked", row.id, row.fen));
                 }
-                // Of a call that was given up the last file may have the debit, and the undoing come later.
+                // For an abandoned call, the last file may contain the debit but not yet its reversal.
                 let is_half = row.case.as_ref().is_some_and(|case| case.call.phase == Phase::Superseded);
                 let was_left_out = left_out.iter().position(|known| *known == (&row.counterparty, row.fen));
                 match was_left_out.filter(|_| row.class == Class::OursOnly) {

@@ -1,5 +1,5 @@
-//! What a desk decides with two people: adjustments and their undoing (accounting 4.3), and settlements (5.5). Makers try to
-//! approve their own, and checkers approve twice.
+//! Adjustments and their reversals (accounting 4.3), and settlements (5.5), with maker-checker approval. Makers also
+//! try to approve their own requests, and checkers approve twice.
 
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::balancing::{Decision, Way};
@@ -12,11 +12,11 @@ use super::{CHECKER, FinanceDesk, MAKER};
 use crate::world::{Midnight, SeededRandom};
 
 impl FinanceDesk {
-    /// Waits until a file is matched, and decides some of its items, each by itself.
+    /// Waits until a file is matched, and resolves some of its differences one by one.
     pub(super) async fn decide_differences(&self, party: &Counterparty, day: BusinessDay) {
         let matched = self.wait_for(|state| {
             let run = state.run_of(party, day).filter(|run| run.result.is_some())?;
-            // Calls in doubt are left to the agreement.
+            // The agreement resolves calls in doubt.
             let items = state.suspense_items().filter(|row| row.run == Some(run.id) && row.class != Class::InDoubt);
             let items: Vec<_> = items.filter(|row| row.class != Class::UndoneHere).map(|row| row.id).collect();
             Some((items, state.sps().next().map(|sp| sp.id)))

@@ -1,4 +1,5 @@
-//! The desk sends a party's own books of a day as its file (accounting 3.4): late, half, with errors, again, corrected.
+//! Uploads a counterparty's books as reconciliation files (accounting 3.4): late, truncated, with errors, repeated and
+//! corrected.
 
 use std::time::Duration;
 
@@ -39,7 +40,7 @@ impl<'a> File<'a> {
 }
 
 impl FinanceDesk {
-    /// Everything about one party's file of one day.
+    /// Uploads all versions of one counterparty's file for one day.
     pub(super) async fn reconcile(&self, party: &Counterparty, Midnight { day, at }: Midnight) {
         let about = format!("{party} {day}");
         let random = self.random(&about);
@@ -49,7 +50,7 @@ impl FinanceDesk {
         let spoiled = self.wait_for(|state| Some(spoil(state, &books, &random, (party, day)))).await;
         let Some(first) = spoiled else { return };
         if random.happens(250_000) {
-            // Its last line feed alone may be missing.
+            // A file that lacks only its last line feed would be valid.
             let half = first.bytes.slice(..usize::try_from(random.below(first.bytes.len() as u64 - 1)).unwrap_or(0));
             let answer = self.send(&File { bytes: half, planted: Vec::new(), ..first }, "half").await;
             self.expect(&about, "half a file", answer, |answer| answer.text("code") == "file_incomplete");
@@ -62,7 +63,7 @@ impl FinanceDesk {
             }
         };
         tokio::join!(self.decide_differences(party, day), corrected);
-        // Also after its correction, which stays in force.
+        // Even after the correction, which must stay active.
         if random.happens(300_000) {
             let answer = self.send(&first, "again").await;
             let is_repeated = |answer: &Answer| answer.body["repeated"] == true && answer.body["version"] == 1;
@@ -101,7 +102,7 @@ impl FinanceDesk {
     }
 }
 
-/// The file of these books, most likely with errors.
+/// Builds the file for these books, usually with errors.
 fn spoil<'a>(
     state: &State,
     books: &[BookLine],
@@ -111,7 +112,7 @@ fn spoil<'a>(
     let (mut lines, mut planted) = (Vec::new(), Vec::new());
     for line in books {
         let signed = |amount: Money| if matches!(line.kind, "take" | "capture") { amount } else { -amount };
-        // What an error in the line of a call that is open or given up becomes depends on how that ends.
+        // For a pending or abandoned call, the resulting difference would depend on the call's outcome.
         let error = if state.calls().any(|call| is_approved_as(call, line)) { random.below(10) } else { u64::MAX };
         match error {
             0 => planted.push(Planted { class: Class::OursOnly, fen: -signed(line.amount) }),
@@ -140,7 +141,8 @@ fn some_fen(random: &SeededRandom) -> Money {
     Money::fen(i64::try_from(random.between(1, 400)).unwrap_or(1))
 }
 
-/// True when a party's line is about this call, by its id or serial or by those of the call that it completes.
+/// Returns `true` if a counterparty's line refers to this call or to the call that it completes, by id or serial
+/// number.
 fn is_approved_as(call: &Call, line: &BookLine) -> bool {
     let original = call.original.as_ref().map(|original| (original.call, original.keys.serial));
     let mut names = [(call.id, call.keys.serial)].into_iter().chain(original);

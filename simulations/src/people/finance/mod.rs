@@ -1,5 +1,5 @@
-//! The finance desk of a province (accounting 9.13): it agrees terms, sends the files of the parties outside, decides what
-//! differs with a second person, and settles. It is there where a scenario has midnights.
+//! The finance workload of a province (accounting 9.13): agrees terms, uploads reconciliation files, resolves
+//! differences and settles. It runs only in scenarios with day cuts.
 
 mod decisions;
 mod files;
@@ -20,27 +20,27 @@ use super::proposals::propose;
 use crate::country::Country;
 use crate::world::{Midnight, SeededRandom};
 
-/// The two people of a desk.
+/// The built-in finance users.
 const MAKER: &str = "cai";
 const CHECKER: &str = "jin";
-/// How often the desk looks for what it waits for, and how many times at most.
+/// Interval between polls, and their maximum number.
 const LOOK: Duration = Duration::from_millis(250);
 const LOOKS_MAX: u32 = 240;
 
-/// The desk of one province.
+/// The finance staff of one province.
 pub struct FinanceDesk {
     session: ApiSession,
     province: ProvinceId,
 }
 
 impl FinanceDesk {
-    /// A desk that has done nothing yet.
+    /// Creates the finance workload of `province`.
     #[must_use]
     pub fn new(session: &ApiSession, province: ProvinceId) -> Self {
         Self { session: session.clone(), province }
     }
 
-    /// Does the work of each day, all of it side by side.
+    /// Runs the tasks of all days concurrently.
     pub async fn work(self, midnights: Vec<Midnight>) {
         let days = midnights.iter().map(|midnight| async {
             let parties = self.parties_with_files();
@@ -54,7 +54,7 @@ impl FinanceDesk {
         self.session.country()
     }
 
-    /// Each piece of work draws by itself.
+    /// Returns a separate source of randomness for each task.
     fn random(&self, about: &str) -> std::sync::Arc<SeededRandom> {
         self.country().random().named(&format!("finance {} {about}", self.province))
     }
@@ -89,7 +89,7 @@ impl FinanceDesk {
         Some(outcome)
     }
 
-    /// Looks at the leader's state until `found` gives something, for a minute at most.
+    /// Polls the leader's state until `found` returns a value, for at most a minute.
     async fn wait_for<R>(&self, found: impl Fn(&State) -> Option<R>) -> Option<R> {
         for _ in 0..LOOKS_MAX {
             let leader = self.country().leader(self.province);
@@ -105,12 +105,12 @@ impl FinanceDesk {
         self.country().clock().sleep(Duration::from_millis(random.between(0, ms_max))).await;
     }
 
-    /// Ends a CDR file in the very millisecond of the province's midnight: the first entry of a day is mostly a tick, with
-    /// which nobody could tell whether the cut came before it.
+    /// Closes a CDR file exactly at the province's midnight. Otherwise the first entry of a day is usually a tick,
+    /// which cannot show whether the cut preceded it.
     async fn end_a_file_at(&self, midnight: Midnight) {
         let (clock, end) = (self.country().clock(), midnight.day.next().start());
         loop {
-            // The clock may still be moved.
+            // The clock may still be advanced.
             match end.ms_since(self.country().calendar().now_in(self.province)) {
                 0 => break,
                 ms => clock.sleep(Duration::from_millis(ms.min(1_000))).await,

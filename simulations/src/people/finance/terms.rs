@@ -1,4 +1,4 @@
-//! The terms that a desk agrees before anybody lives, each with a second person (accounting 4.1, 5.1).
+//! The accounting terms that are set before the workload starts, each with approval (accounting 4.1, 5.1).
 
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::fees::{FeeRule, RefundFee, Tier};
@@ -8,16 +8,16 @@ use mpss_domain::{BusinessDay, Money, Outcome, SpId, Verb};
 
 use super::{CHECKER, FinanceDesk, MAKER};
 
-/// Records in a CDR file: few, so that files end all the time.
+/// Records per CDR file; few, so that files close often.
 const RECORDS_MAX: u32 = 9;
-/// From here on it takes two people; about half of what a desk decides.
+/// Threshold for approval; about half of all adjustments reach it.
 const APPROVAL_FROM: Money = Money::fen(200);
 
 impl FinanceDesk {
     /// Sets the policy, the agreements, and fee plans that change at each of the next two midnights.
     ///
     /// # Errors
-    /// When one is refused; nothing is wrong yet.
+    /// Returns an error if a change is refused.
     pub async fn agree_terms(&self) -> Result<(), String> {
         let known = self.wait_for(|state| {
             let delivering = state.sps().filter(|sp| ["accepts", "slow"].iter().any(|way| sp.name.starts_with(way)));
@@ -55,7 +55,7 @@ impl FinanceDesk {
     }
 }
 
-/// Two plans that differ in everything, with rates and shares that leave odd fen.
+/// Returns two entirely different plans, whose rates and shares require rounding.
 fn plans(sp: SpId, other: SpId, from: BusinessDay) -> [FeePlan; 2] {
     let tiers = vec![Tier { upto: Some(Money::fen(1_100)), ppm: 52_500 }, Tier { upto: None, ppm: 17_500 }];
     let rules = vec![
