@@ -89,7 +89,7 @@ async fn play(plan: &RunPlan) -> Record {
     match set {
         Ok(scene) => faults = Some(play.live(plan, scene, strikes).await),
         // No fault has been injected yet, but a failed setup must not count as a pass.
-        Err(why) => play.country.oracles().object("the scene can be set", "product §2, §3", why),
+        Err(why) => play.country.oracles().object("setup succeeds", "product §2, §3", why),
     }
     play.record(plan, faults.as_ref())
 }
@@ -208,7 +208,7 @@ impl Play {
             tokio::select! {
                 biased;
                 Some(lived) = lives.join_next() => if let Err(error) = lived {
-                    self.country.oracles().object("people live", SIMULATOR, error.to_string());
+                    self.country.oracles().object("the workload completes", SIMULATOR, error.to_string());
                 },
                 () = clock.sleep(LOOK) => self.look(),
             }
@@ -223,8 +223,8 @@ impl Play {
         while clock.monotonic() < until && !self.country.oracles().is_violated() {
             self.look();
             if self.supervisor.is_content() && quiet(&self.country) {
-                self.country.trace().tell("it is quiet");
-                self.country.tally().add("milliseconds until quiet", clock.elapsed_ms() - self.healed_ms);
+                self.country.trace().tell("the system is idle");
+                self.country.tally().add("milliseconds until idle", clock.elapsed_ms() - self.healed_ms);
                 break;
             }
             clock.sleep(LOOK).await;
@@ -262,14 +262,14 @@ impl Play {
             ("messages delivered", passed.delivered),
             ("messages lost", passed.lost),
             ("messages cut off", passed.cut),
-            ("messages that came twice", passed.doubled),
+            ("messages duplicated", passed.doubled),
             ("messages out of order", passed.reordered),
-            ("messages with a turned bit", passed.turned),
+            ("messages corrupted", passed.turned),
             ("messages delayed", passed.delayed),
-            ("texts", country.smsc().model.totals().texts),
-            ("texts that came again", country.smsc().model.totals().repetitions),
-            ("notices to SPs", country.sps().model.webhook_counts().0),
-            ("notices that came again", country.sps().model.webhook_counts().1),
+            ("SMS", country.smsc().model.totals().texts),
+            ("SMS resent over HTTP", country.smsc().model.totals().repetitions),
+            ("webhooks to SPs", country.sps().model.webhook_counts().0),
+            ("webhooks resent", country.sps().model.webhook_counts().1),
         ] {
             tally.add(name, times);
         }

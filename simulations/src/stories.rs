@@ -82,13 +82,13 @@ pub(crate) fn choose(country: &Country, session: &ApiSession, leaders: &[Leaders
                 && operation.at_ms <= change.from_ms
                 && change.from_ms <= operation.at_ms + operation.took_ms
         });
-        choose(&format!("the leader of {} was gone while it was under way", change.province), in_flight);
+        choose(&format!("the leader of {} failed during the purchase", change.province), in_flight);
     }
     let reversed = operations.iter().find(|operation| operation.flow == "reversal" && operation.result == Ending::Done);
     let reversed = reversed.and_then(|reversal| bought.iter().find(|operation| operation.order == reversal.order));
-    choose("reversed at its buyer's wish", reversed);
+    choose("reversed at the buyer's request", reversed);
     let usual = bought.iter().find(|operation| operation.flow == "roaming" && operation.tries == 1);
-    choose("a roaming purchase as it usually is", usual);
+    choose("a typical roaming purchase", usual);
     chosen.truncate(STORIES_MAX);
     let mut hops_by_order = country.exchanges().ways(&keys);
     let build_story = |(order, why): (String, String)| {

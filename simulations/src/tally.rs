@@ -9,35 +9,35 @@ use parking_lot::Mutex;
 /// misses one proves nothing about it.
 pub const MUST_BE_SEEN: &[&str] = &[
     "leader died with unsynced tail",
-    "whole province dark",
-    "torn tail put a log in doubt",
-    "damaged log refused by name",
-    "damaged snapshot refused by name",
-    "snapshot installed on a laggard",
+    "whole province down",
+    "torn tail marked a log as suspect",
+    "damaged log detected",
+    "damaged snapshot detected",
+    "snapshot installed on a lagging replica",
     "disk full stopped a replica",
     "failed sync stopped a replica",
-    "another leader while one stood still",
-    "request came again after a restart",
-    "request came twice and had one answer",
-    "reversal came before its payment",
-    "reversal while the payment was under way",
-    "late payment revived nothing",
-    "late acceptance changed nothing",
-    "payment taken over from a dead asker",
-    "payment given up at its bound",
+    "new leader while the old one was paused",
+    "request replayed after a restart",
+    "duplicate request replayed",
+    "reversal arrived before its payment",
+    "reversal during the payment",
+    "payment response after the reversal",
+    "SP acceptance after the reversal",
+    "payment taken over from a crashed node",
+    "payment abandoned at its deadline",
     "delivery deadline passed",
-    "home cut off in the middle of a purchase",
+    "home province cut off during a purchase",
     "national platform cut off",
     "group changed under faults",
     "province replaced machine by machine",
-    "mixed versions decided by the old rules",
-    "newer rules in force in mid-operation",
+    "mixed binaries applied the old state version",
+    "state version raised during the workload",
     "refused as not home under a newer plan",
     "ported number refused",
-    "account thawed on its date",
+    "account unfrozen at its end date",
     "password locked",
     "daily limit reached",
-    "transfer came back",
+    "transfer returned",
     "refund across provinces",
 ];
 
@@ -79,7 +79,7 @@ impl Tally {
     /// If `name` is not in [`MUST_BE_SEEN`], because a sweep would not detect that it was missed.
     pub fn see(&self, name: &str) {
         let mut seen = self.seen.lock();
-        *seen.get_mut(name).unwrap_or_else(|| panic!("{name:?} is not on the list of what must be seen")) += 1;
+        *seen.get_mut(name).unwrap_or_else(|| panic!("{name:?} is not a required coverage item")) += 1;
     }
 
     /// Returns all counters.

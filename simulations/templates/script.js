@@ -1,6 +1,6 @@
 (function () {
   'use strict';
-  // All of this is for comfort: the page says everything without it.
+  // Optional enhancements: the page is complete without them.
   document.querySelectorAll('.again').forEach(function (row) {
     var button = row.querySelector('button');
     if (!button || !navigator.clipboard) { return; }

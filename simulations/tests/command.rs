@@ -9,8 +9,8 @@ fn run_without_faults_completes_every_request() {
     let report = passes(&["run", "calm", "--seed", "1", "--seconds", "20"]);
     assert_eq!(count(&report, "crashes"), 0, "{report}");
     assert!(count(&report, "local") > 50 && count(&report, "roaming") > 5, "{report}");
-    assert_eq!(count(&report, "outcomes nobody was told"), 0, "{report}");
-    assert_eq!(count(&report, "texts that came again"), 0, "{report}");
+    assert_eq!(count(&report, "requests with unknown outcome"), 0, "{report}");
+    assert_eq!(count(&report, "SMS resent over HTTP"), 0, "{report}");
     assert_eq!(count(&report, "SMS duplicated over SMPP"), 0, "{report}");
     // A command that the model does not implement would stop it early.
     assert_eq!(count(&report, "provinces replayed to the end"), 4, "{report}");
@@ -54,7 +54,7 @@ fn run_writes_record_and_report() {
 fn sweep_without_required_coverage_exits_2() {
     let output = simulate(&["sweep", "calm", "--seeds", "1..1", "--seconds", "1", "--provinces", "44"]);
     assert_eq!(output.status.code(), Some(2));
-    assert!(String::from_utf8_lossy(&output.stdout).contains("inconclusive  never seen"));
+    assert!(String::from_utf8_lossy(&output.stdout).contains("inconclusive  not covered"));
 }
 
 #[test]
@@ -81,12 +81,12 @@ fn scenarios_faults_and_properties_are_listed() {
     for property in [
         "clearing nets to zero",
         "a card has one buyer",
-        "what is sold from stock was there",
+        "stock is never oversold",
         "a ticket is checked once",
-        "what was used is not given back",
-        "an order of the UPP is paid once, and it knows",
+        "used products are not refunded",
+        "a UPP order is paid once and reported",
         "a payment code pays once",
-        "a charge has one record",
+        "each charge has one CDR",
         "a day is closed once",
     ] {
         assert!(properties.contains(property), "{property}: {properties}");
@@ -136,7 +136,7 @@ fn failed_step_names_its_line() {
     );
     let smaller = folder.path().join("smaller.toml").display().to_string();
     let shrunk = passes(&["shrink", &path.display().to_string(), "--seed", "1", "--runs", "12", "--to", &smaller]);
-    assert!(shrunk.contains("0 people each"), "{shrunk}");
+    assert!(shrunk.contains("0 subscribers each"), "{shrunk}");
     let (code, told) = run("open alice in=44\nbuy alice\n");
     assert!(code == Some(2) && told.contains("steps, line 2: buy is none of: open, top-up"), "{told}");
 }

@@ -8,13 +8,13 @@ use super::seeds::Seeds;
 use super::share::Share;
 use crate::scenario::{Scenario, named};
 
-/// A country from one seed: the product's own nodes in virtual time, with faults.
+/// Deterministic simulation of a whole deployment, in virtual time and with injected faults.
 #[derive(Debug, Parser)]
 #[command(
     name = "mpss-sim",
     version,
     about,
-    after_help = "Exit codes: 0 all as it must be, 1 something was violated, 2 inconclusive.\n\
+    after_help = "Exit codes: 0 passed, 1 violated, 2 inconclusive.\n\
                   The guide for testers is docs/SIMULATING.md."
 )]
 pub struct Arguments {
@@ -26,48 +26,48 @@ pub struct Arguments {
 pub(super) enum Command {
     /// Run one seed of a scenario
     Run(Run),
-    /// Run many seeds, each in a process of its own, and stop at the first violation
+    /// Run many seeds, each in its own process, and stop at the first violation
     Sweep(Sweep),
-    /// Run every seed twice, each time in a process of its own, and compare the traces
+    /// Run every seed twice, in separate processes, and compare the traces
     Twice(Twice),
-    /// Plant each deliberate fault in turn and count the seeds until it is found, where no scenario is
-    /// named in one in which it can strike (needs the cargo feature `mutants`)
+    /// Enable each mutant in turn and count the seeds until it is detected; by default in a scenario that
+    /// can trigger it (needs the cargo feature `mutants`)
     Hunt(Hunt),
-    /// Find the smallest scenario that still fails: fewest faults, provinces, people and requests
+    /// Find the smallest scenario that still fails: fewest faults, provinces, subscribers and requests
     Shrink(Shrink),
-    /// Tell what happened in a run that was recorded, as a timeline
+    /// Print a recorded run as a timeline
     Explain(Explain),
-    /// Run every seed that ever failed, each as its scenario is kept
+    /// Rerun every seed that ever failed, as a regression test
     Pinned(Pinned),
     // No doc comment: it would replace the help text of the argument struct.
     Edge(super::edge::Edge),
-    /// List the scenarios that come with the program, or print one
+    /// List the built-in scenarios, or print one
     Scenarios(Scenarios),
-    /// List every kind of fault, with its usual rate
+    /// List every kind of fault, with its default rate
     Faults,
-    /// List every property that is checked, and where it comes from
+    /// List every property that is checked, and its source
     Properties,
 }
 
 /// Scenario and seeds to run.
 #[derive(Debug, Clone, Args)]
 pub(super) struct ScenarioOptions {
-    /// A scenario file, or the name of one that comes with the program
+    /// A scenario file, or the name of a built-in scenario
     #[arg(default_value = DEFAULT_SCENARIO)]
     pub(super) scenario: String,
-    /// Provinces, by code, such as 11,44,51; the national platform is always there
+    /// Provinces, by code, such as 11,44,51; the national platform is always included
     #[arg(long, value_name = "CODES")]
     provinces: Option<String>,
-    /// Replicas of each: 1, 3 or 5
+    /// Replicas per province: 1, 3 or 5
     #[arg(long)]
     replicas: Option<u64>,
-    /// Subscribers of each province
+    /// Subscribers per province
     #[arg(long)]
     people: Option<usize>,
-    /// Virtual time people live, in seconds
+    /// Duration of the workload, in virtual seconds
     #[arg(long)]
     seconds: Option<u64>,
-    /// Nothing goes wrong
+    /// Inject no faults
     #[arg(long)]
     calm: bool,
 }
@@ -89,7 +89,7 @@ impl ScenarioOptions {
             scenario.map_err(|error| format!("{}: {error}", self.scenario))?
         } else {
             let text = std::fs::read_to_string(&self.scenario).map_err(|error| {
-                format!("{}: no scenario of this name comes with the program, and as a file: {error}", self.scenario)
+                format!("{}: neither a built-in scenario nor a readable file: {error}", self.scenario)
             })?;
             Scenario::parse(&text).map_err(|error| format!("{}: {error}", self.scenario))?
         };
@@ -132,25 +132,25 @@ impl ScenarioOptions {
 pub(super) struct Run {
     #[command(flatten)]
     pub(super) scenario_options: ScenarioOptions,
-    /// The seed; the scenario's own, or 1, when not given
+    /// The seed; defaults to the scenario's seed, or 1
     #[arg(long)]
     pub(super) seed: Option<u64>,
-    /// Print what happens as it happens
+    /// Print events as they occur
     #[arg(long)]
     pub(super) echo: bool,
-    /// Print what the product's own log says, such as `info` or `openraft=debug,mpss_cluster=trace`
+    /// Print the nodes' log with this filter, such as `info` or `openraft=debug,mpss_cluster=trace`
     #[arg(long, value_name = "FILTER")]
     pub(super) log: Option<String>,
-    /// Write everything about the run to this file, as JSON
+    /// Write the record of the run to this file, as JSON
     #[arg(long, value_name = "FILE")]
     pub(super) record: Option<PathBuf>,
-    /// Write a page about the run to this file: one HTML file that needs nothing else
+    /// Write a self-contained HTML report to this file
     #[arg(long, value_name = "FILE")]
     pub(super) html: Option<PathBuf>,
-    /// Plant a deliberate fault in the product (needs the cargo feature `mutants`)
+    /// Enable this mutant (needs the cargo feature `mutants`)
     #[arg(long, value_name = "NAME")]
     pub(super) mutant: Option<String>,
-    /// Print the run's record as one line of JSON, for another program
+    /// Print the run's record as one line of JSON, for a parent process
     #[arg(long, hide = true)]
     pub(super) tell_json: bool,
 }
@@ -162,20 +162,20 @@ pub(super) struct Sweep {
     /// First and last seed, such as 1..1000; `fresh` and a count, such as fresh:20, draws new ones
     #[arg(long, default_value = "1..20")]
     pub(super) seeds: Seeds,
-    /// Processes at once; as many as there are processors when not given
+    /// Number of parallel processes; defaults to the number of CPUs
     #[arg(long)]
     pub(super) jobs: Option<usize>,
-    /// What must have been seen at least once, or the sweep is inconclusive: `all` or `nothing`
+    /// Coverage without which the sweep is inconclusive: `all` or `nothing`
     #[arg(long, default_value = "all", value_parser = ["all", "nothing"])]
     pub(super) require: String,
-    /// Write what the sweep did to this file, as JSON
+    /// Write the summary of the sweep to this file, as JSON
     #[arg(long, value_name = "FILE")]
     pub(super) json: Option<PathBuf>,
-    /// Write a page about the sweep to this file: one HTML file that needs nothing else
+    /// Write a self-contained HTML report to this file
     #[arg(long, value_name = "FILE")]
     pub(super) html: Option<PathBuf>,
-    /// Look for the smallest scenario that still fails, and write it to this folder
-    #[arg(long, value_name = "FOLDER")]
+    /// Shrink a failing scenario and write it to this directory
+    #[arg(long, value_name = "DIR")]
     pub(super) shrink_to: Option<PathBuf>,
 }
 
@@ -186,10 +186,10 @@ pub(super) struct Twice {
     /// First and last seed, such as 1..100
     #[arg(long, default_value = "1..5")]
     pub(super) seeds: Seeds,
-    /// Another build of this program for the second run: a release build, say
-    #[arg(long, value_name = "PROGRAM")]
+    /// Another build of mpss-sim for the second run, such as a release build
+    #[arg(long, value_name = "BINARY")]
     pub(super) with: Option<PathBuf>,
-    /// Processes at once; as many as there are processors when not given
+    /// Number of parallel processes; defaults to the number of CPUs
     #[arg(long)]
     pub(super) jobs: Option<usize>,
 }
@@ -201,13 +201,13 @@ pub(super) struct Hunt {
     /// First and last seed, such as 1..100
     #[arg(long, default_value = "1..50")]
     pub(super) seeds: Seeds,
-    /// Only these deliberate faults; all when not given
+    /// Only these mutants; defaults to all
     #[arg(long, value_name = "NAME")]
     pub(super) mutant: Vec<String>,
-    /// Only every Nth deliberate fault, from the Ith on: 1/6 to 6/6 together cover all of them
+    /// Only every Nth mutant, from the Ith on: 1/6 to 6/6 together cover all of them
     #[arg(long, value_name = "I/N", default_value = "1/1", conflicts_with = "mutant")]
     pub(super) share: Share,
-    /// Processes at once; as many as there are processors when not given
+    /// Number of parallel processes; defaults to the number of CPUs
     #[arg(long)]
     pub(super) jobs: Option<usize>,
 }
@@ -219,16 +219,16 @@ pub(super) struct Shrink {
     /// The seed that fails
     #[arg(long)]
     pub(super) seed: u64,
-    /// A deliberate fault that is planted (needs the cargo feature `mutants`)
+    /// Enable this mutant (needs the cargo feature `mutants`)
     #[arg(long, value_name = "NAME")]
     pub(super) mutant: Option<String>,
     /// Write the smallest scenario to this file
     #[arg(long, value_name = "FILE")]
     pub(super) to: PathBuf,
-    /// Runs at most
+    /// Maximum number of runs
     #[arg(long, default_value_t = super::shrink::DEFAULT_RUNS)]
     pub(super) runs: u32,
-    /// Processes at once; as many as there are processors when not given
+    /// Number of parallel processes; defaults to the number of CPUs
     #[arg(long)]
     pub(super) jobs: Option<usize>,
 }
@@ -237,32 +237,32 @@ pub(super) struct Shrink {
 pub(super) struct Explain {
     /// Record written by `run --record`
     pub(super) record: PathBuf,
-    /// Only what is about this order
+    /// Only events of this order
     #[arg(long, value_name = "ID")]
     pub(super) order: Option<String>,
-    /// Only what this subscriber asked for
+    /// Only requests of this subscriber
     #[arg(long, value_name = "NUMBER")]
     pub(super) who: Option<String>,
     /// Only violations of this property
     #[arg(long, value_name = "NAME")]
     pub(super) property: Option<String>,
-    /// Not before this moment, in virtual milliseconds
+    /// Start of the period, in virtual milliseconds
     #[arg(long, value_name = "MS")]
     pub(super) from: Option<u64>,
-    /// Not after this moment, in virtual milliseconds
+    /// End of the period, in virtual milliseconds
     #[arg(long, value_name = "MS")]
     pub(super) to: Option<u64>,
 }
 
 #[derive(Debug, Args)]
 pub(super) struct Pinned {
-    /// Processes at once; as many as there are processors when not given
+    /// Number of parallel processes; defaults to the number of CPUs
     #[arg(long)]
     pub(super) jobs: Option<usize>,
 }
 
 #[derive(Debug, Args)]
 pub(super) struct Scenarios {
-    /// Print this one
+    /// Print this scenario
     pub(super) name: Option<String>,
 }

@@ -8,7 +8,7 @@ use crate::record::Record;
 use crate::report::explain::{ExplainOptions, tell};
 use crate::report::json;
 
-#[expect(clippy::print_stdout, reason = "what the command is for")]
+#[expect(clippy::print_stdout, reason = "the command's output")]
 pub(super) fn run(args: &Explain) -> Result<u8, String> {
     let record: Record = json::read(&args.record).map_err(|error| error.to_string())?;
     let options = ExplainOptions {

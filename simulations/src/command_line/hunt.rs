@@ -11,12 +11,12 @@ use super::progress::real_time;
 use super::seeds::Seeds;
 use crate::record::Verdict;
 
-#[expect(clippy::print_stdout, reason = "what the command is for")]
+#[expect(clippy::print_stdout, reason = "the command's output")]
 pub(super) fn run(args: &Hunt) -> Result<u8, String> {
     args.scenario_options.scenario()?;
     let known = mutants::names();
     if known.is_empty() {
-        return Err("hunt: this build has no deliberate faults; build it with --features mutants".to_owned());
+        return Err("hunt: this build has no mutants; build it with --features mutants".to_owned());
     }
     if let Some(unknown) = args.mutant.iter().find(|name| !known.contains(&name.as_str())) {
         return Err(format!("--mutant: {unknown:?} is none of {}", known.join(", ")));
@@ -41,7 +41,7 @@ pub(super) fn run(args: &Hunt) -> Result<u8, String> {
         }
     });
     let escaped = escaped.into_inner();
-    println!("{} of {} deliberate faults found", wanted.len() - escaped, wanted.len());
+    println!("{} of {} mutants found", wanted.len() - escaped, wanted.len());
     Ok(if escaped == 0 { PASSED } else { VIOLATED })
 }
 

@@ -103,5 +103,5 @@ pub(super) fn plant(name: &str) -> Result<(), String> {
 
 #[cfg(not(feature = "mutants"))]
 pub(super) fn plant(_: &str) -> Result<(), String> {
-    Err("--mutant: this build cannot; build it with --features mutants".to_owned())
+    Err("--mutant: this build has no mutants; build it with --features mutants".to_owned())
 }

@@ -34,7 +34,7 @@ struct Entry {
     scenario: Scenario,
 }
 
-#[expect(clippy::print_stdout, reason = "what the command is for")]
+#[expect(clippy::print_stdout, reason = "the command's output")]
 pub(super) fn run(args: &Pinned) -> Result<u8, String> {
     let list: List = toml::from_str(LIST).map_err(|error| format!("pinned.toml: {error}"))?;
     for entry in &list.pinned {

@@ -9,7 +9,7 @@ use crate::run::{RunPlan, run as play};
 /// Stack size of the run's thread. Debug builds need a deep stack.
 const STACK_BYTES: usize = 64 << 20;
 
-#[expect(clippy::print_stdout, reason = "what the command is for")]
+#[expect(clippy::print_stdout, reason = "the command's output")]
 pub(super) fn run(args: &Run, entropy: Entropy) -> Result<u8, String> {
     if let Some(mutant) = &args.mutant {
         mutants::plant(mutant)?;
@@ -34,7 +34,7 @@ pub(super) fn run(args: &Run, entropy: Entropy) -> Result<u8, String> {
         play(&plan)
     });
     let thread = thread.map_err(|error| format!("the run's thread: {error}"))?;
-    let mut record = thread.join().map_err(|_| "the run panicked, which is a mistake of the simulator".to_owned())?;
+    let mut record = thread.join().map_err(|_| "the run panicked, which is a bug in the simulator".to_owned())?;
     record.real_ms = u64::try_from(real_time().saturating_sub(begun).as_millis()).unwrap_or(u64::MAX);
     record.command = command_line(args, seed);
     if let Some(path) = &args.record {

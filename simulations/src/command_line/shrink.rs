@@ -53,7 +53,7 @@ pub(super) fn run(args: &Shrink) -> Result<u8, String> {
 }
 
 /// Searches for the smallest scenario that violates the same property, and writes it to `file`.
-#[expect(clippy::print_stdout, reason = "what the command is for")]
+#[expect(clippy::print_stdout, reason = "the command's output")]
 pub(super) fn shrink(failing: Failing<'_>, file: &Path) -> Result<u8, String> {
     let Failing { scenario, seed, mutant, runs, jobs } = failing;
     let mut exact = scenario.clone();
@@ -61,10 +61,10 @@ pub(super) fn shrink(failing: Failing<'_>, file: &Path) -> Result<u8, String> {
     exact.faults.strikes = Some(strikes(scenario, &SeededRandom::new(seed).named("faults")));
     let record = run_candidate(&exact, seed, mutant.as_deref(), 0)?;
     let Some(property) = record.violations.first().map(|violation| violation.property.clone()) else {
-        println!("seed {seed} does not fail: there is nothing to make smaller");
+        println!("seed {seed} does not fail: nothing to shrink");
         return Ok(INCONCLUSIVE);
     };
-    println!("{property} is violated; looking for less, at most {runs} runs");
+    println!("{property} is violated; shrinking, at most {runs} runs");
     let progress = Progress::new(u64::from(runs), "runs");
     let jobs = apart::parallelism(jobs);
     let mut search = Search { seed, mutant, property, runs_left: runs, jobs, best: exact, record, progress };
@@ -72,12 +72,11 @@ pub(super) fn shrink(failing: Failing<'_>, file: &Path) -> Result<u8, String> {
     search.progress.end_line();
     search.best.name = format!("{}-{seed}", scenario.name);
     let violation = search.record.violations.first().cloned().unwrap_or_default();
-    search.best.about =
-        format!("the smallest found of {}, seed {seed}: {}: {}", scenario.name, search.property, violation.what);
+    search.best.about = format!("shrunk from {}, seed {seed}: {}: {}", scenario.name, search.property, violation.what);
     std::fs::write(file, search.best.to_toml()).map_err(|error| format!("--to {}: {error}", file.display()))?;
     let mutant = search.mutant.as_ref().map(|name| format!(" --mutant={name}")).unwrap_or_default();
     println!(
-        "{}; {} runs\nVIOLATED      {}: {}\nagain         mpss-sim run {}{mutant}",
+        "{}; {} runs\nVIOLATED      {}: {}\nrerun         mpss-sim run {}{mutant}",
         search.size(),
         runs - search.runs_left,
         violation.property,
@@ -102,7 +101,7 @@ impl Search {
     fn size(&self) -> String {
         let turns = self.best.workload.only.as_ref().map_or_else(|| "all".to_owned(), |only| only.len().to_string());
         format!(
-            "{} strikes, {} provinces, {} people each, {} s, {turns} turns",
+            "{} faults, {} provinces, {} subscribers each, {} s, {turns} turns",
             self.best.faults.strikes.as_ref().map_or(0, Vec::len),
             self.best.topology.provinces.len(),
             self.best.workload.people,

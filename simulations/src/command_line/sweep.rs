@@ -20,7 +20,7 @@ fn missed(summary: &SweepSummary, scenario: &Scenario) -> Vec<String> {
     items.chain(faults.map(|kind| format!("fault {kind}"))).collect()
 }
 
-#[expect(clippy::print_stdout, reason = "what the command is for")]
+#[expect(clippy::print_stdout, reason = "the command's output")]
 pub(super) fn run(args: &Sweep) -> Result<u8, String> {
     let scenario = args.scenario_options.scenario()?;
     outputs::check("--json", args.json.as_deref())?;
@@ -76,7 +76,7 @@ pub(super) fn run(args: &Sweep) -> Result<u8, String> {
     print!("{}", format_summary(&summary));
     let missed = missed(&summary, &scenario);
     if args.require == "all" && !missed.is_empty() {
-        println!("inconclusive  never seen: {}", missed.join("; "));
+        println!("inconclusive  not covered: {}", missed.join("; "));
         return Ok(INCONCLUSIVE);
     }
     Ok(PASSED)
@@ -88,7 +88,7 @@ fn format_summary(summary: &SweepSummary) -> String {
         let counts = counts.filter_map(|(name, times)| Some(format!("{} {times}", name.strip_prefix(prefix)?)));
         counts.collect::<Vec<_>>().join(", ")
     };
-    let others = summary.counts.iter().filter(|(name, _)| !name.contains(": ") && *name != "milliseconds until quiet");
+    let others = summary.counts.iter().filter(|(name, _)| !name.contains(": ") && *name != "milliseconds until idle");
     let others: Vec<String> = others.map(|(name, times)| format!("{name} {times}")).collect();
     let seen = summary.seen.iter();
     let seen: Vec<String> =
@@ -97,16 +97,16 @@ fn format_summary(summary: &SweepSummary) -> String {
     let virtual_ms = summary.virtual_ms();
     format!(
         "{} seeds, 0 violations; {} virtual seconds in {} s, {} times real time ({} times in one process)\n\
-         faults        {}\nspared        {}\nhappened      {}\nreversals     {}\ncalls         {}\ndone          {}\n\
+         faults        {}\nskipped       {}\ncounts        {}\nreversals     {}\ncalls         {}\ndone          {}\n\
          refused       {}\n\
-         seen          {}\n",
+         coverage      {}\n",
         summary.seeds.len(),
         virtual_ms / 1_000,
         summary.real_ms / 1_000,
         virtual_ms / summary.real_ms.max(1),
         virtual_ms / run_ms.max(1),
         of("fault: "),
-        of("spared: "),
+        of("skipped: "),
         others.join(", "),
         of("reversals: "),
         of("calls: "),

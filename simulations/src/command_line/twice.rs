@@ -6,7 +6,7 @@ use super::arguments::Twice;
 use super::exit_code::{INCONCLUSIVE, PASSED, VIOLATED};
 use super::progress::Progress;
 
-#[expect(clippy::print_stdout, reason = "what the command is for")]
+#[expect(clippy::print_stdout, reason = "the command's output")]
 pub(super) fn run(args: &Twice) -> Result<u8, String> {
     args.scenario_options.scenario()?;
     let arguments = args.scenario_options.arguments();

@@ -26,7 +26,7 @@ pub(super) fn format_record(record: &Record) -> String {
         ("done", "done: "),
         ("refused", "refused: "),
         ("faults", "fault: "),
-        ("spared", "spared: "),
+        ("skipped", "skipped: "),
         ("reversals", "reversals: "),
         ("calls", "calls: "),
     ];
@@ -36,9 +36,9 @@ pub(super) fn format_record(record: &Record) -> String {
         line(name, counts.collect::<Vec<_>>().join(", "));
     }
     let others = record.counts.iter().filter(|(name, _)| !groups.iter().any(|(_, prefix)| name.starts_with(prefix)));
-    line("happened", others.map(|(name, times)| format!("{name} {times}")).collect::<Vec<_>>().join(", "));
+    line("counts", others.map(|(name, times)| format!("{name} {times}")).collect::<Vec<_>>().join(", "));
     let seen = record.seen.iter().filter(|(_, times)| **times > 0).count();
-    line("seen", format!("{seen} of {} rare moments", record.seen.len()));
+    line("coverage", format!("{seen} of {} required situations", record.seen.len()));
     for violation in &record.violations {
         for around in violation.around.iter().rev().take(AROUND_SHOWN).rev() {
             line("", format!("{:>9} ms  {}", around.at_ms, around.what));
@@ -46,14 +46,14 @@ pub(super) fn format_record(record: &Record) -> String {
         line("VIOLATED", format!("{} ({}): {}", violation.property, violation.clause, violation.what));
     }
     if record.verdict == Verdict::Passed {
-        line("verdict", "all as it must be".to_owned());
+        line("result", "passed".to_owned());
     } else {
-        line("again", record.command.clone());
+        line("rerun", record.command.clone());
     }
     text
 }
 
-#[expect(clippy::print_stdout, reason = "what the command is for")]
+#[expect(clippy::print_stdout, reason = "the command's output")]
 pub(super) fn scenarios(name: Option<&str>) -> Result<u8, String> {
     match name {
         Some("everything") => print!("{}", Scenario::default().to_toml()),
@@ -90,7 +90,7 @@ pub(super) fn faults() -> Result<u8, String> {
     Ok(PASSED)
 }
 
-#[expect(clippy::print_stdout, reason = "what the command is for")]
+#[expect(clippy::print_stdout, reason = "the command's output")]
 pub(super) fn properties() -> Result<u8, String> {
     for (name, clause) in oracle::catalogue() {
         println!("{name:<40} {clause}");

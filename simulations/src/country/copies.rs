@@ -17,7 +17,7 @@ impl Country {
     /// Replaces the disk of a stopped machine.
     pub fn change_disk(&self, name: &str, device: Device) {
         let mut machines = self.parts.machines.lock();
-        let machine = machines.get_mut(name).expect("a machine of this country");
+        let machine = machines.get_mut(name).expect("the machine exists");
         machine.device = device;
         self.equip(name, machine);
     }

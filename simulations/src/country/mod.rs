@@ -390,7 +390,7 @@ impl Country {
     pub async fn start(&self, name: &str) -> Result<(), NotStarted> {
         let (settings, seams, outside, spawner, stopped) = {
             let mut machines = self.parts.machines.lock();
-            let machine = machines.get_mut(name).expect("a machine of this country");
+            let machine = machines.get_mut(name).expect("the machine exists");
             if !matches!(machine.process, Process::Off) {
                 return Err(NotStarted::Ended);
             }
@@ -449,7 +449,7 @@ impl Country {
     }
 
     fn set(&self, name: &str, process: Process) {
-        self.parts.machines.lock().get_mut(name).expect("a machine of this country").process = process;
+        self.parts.machines.lock().get_mut(name).expect("the machine exists").process = process;
     }
 
     /// Crashes the process of a machine; `crash` decides whether unsynced bytes are lost, kept or torn. Returns `None`
@@ -458,7 +458,7 @@ impl Country {
         let led = province_of(name).and_then(|province| self.leader(province)).as_deref() == Some(name);
         let (process, device, generation) = {
             let mut machines = self.parts.machines.lock();
-            let machine = machines.get_mut(name).expect("a machine of this country");
+            let machine = machines.get_mut(name).expect("the machine exists");
             if matches!(machine.process, Process::Off) {
                 return None;
             }
@@ -489,7 +489,7 @@ impl Country {
     pub async fn stop(&self, name: &str) -> bool {
         let (node, spawner, generation) = {
             let mut machines = self.parts.machines.lock();
-            let machine = machines.get_mut(name).expect("a machine of this country");
+            let machine = machines.get_mut(name).expect("the machine exists");
             match std::mem::replace(&mut machine.process, Process::Off) {
                 Process::On { node, spawner } => {
                     machine.process = Process::Stopping(spawner.clone());
@@ -503,7 +503,7 @@ impl Country {
         };
         node.shutdown().await;
         let mut machines = self.parts.machines.lock();
-        let machine = machines.get_mut(name).expect("a machine of this country");
+        let machine = machines.get_mut(name).expect("the machine exists");
         if machine.generation != generation {
             return false;
         }
@@ -523,7 +523,7 @@ impl Country {
         let mut machines = self.parts.machines.lock();
         let province = machines[name].province;
         let highest = machines.values().filter(|other| other.province == province).map(|other| other.number).max();
-        let machine = machines.get_mut(name).expect("a machine of this country");
+        let machine = machines.get_mut(name).expect("the machine exists");
         machine.number = highest.unwrap_or_default() + 1;
         machine.founder = false;
         machine.device = Device::default();
@@ -542,7 +542,7 @@ impl Country {
 
     /// Installs the newest binary on a machine, for its next start.
     pub fn install_newest_program(&self, name: &str) {
-        self.parts.machines.lock().get_mut(name).expect("a machine of this country").program = StateVersion::NEWEST;
+        self.parts.machines.lock().get_mut(name).expect("the machine exists").program = StateVersion::NEWEST;
     }
 
     /// Returns `true` if the machine's installed binary supports its province's target version.

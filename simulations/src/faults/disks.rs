@@ -65,7 +65,7 @@ impl Injector {
         self.supervisor.start_again(name, ended.generation).await;
         if !self.supervisor.wait_until_copy_settled(name, number).await {
             let what = format!("{name}: with an older disk it is neither refused nor caught up");
-            self.country.oracles().object("whoever remembers less is refused", "product §8: restart", what);
+            self.country.oracles().object("a rolled-back disk is refused", "product §8: restart", what);
         }
         self.end_span(span);
     }
@@ -93,8 +93,8 @@ impl Injector {
         };
         self.country.end_copy(&copy);
         if !is_refused {
-            let what = format!("{name}: it and a copy of it run on");
-            self.country.oracles().object("of two copies of a disk one runs", "product §8: restart", what);
+            let what = format!("{name}: the machine and its clone both keep running");
+            self.country.oracles().object("only one clone of a disk runs", "product §8: restart", what);
         }
         self.supervisor.wait_until_copy_settled(name, number).await;
         self.end_span(span);

@@ -41,7 +41,7 @@ impl Injector {
                 let call =
                     PeerCall { method: method.to_owned(), path, headers: Vec::new(), body: body.to_string().into() };
                 if let Ok(reply) = link.ask(&format!("http://{victim}:81"), &call, TIMEOUT).await {
-                    self.country.tally().count(&format!("lies answered {}", reply.status));
+                    self.country.tally().count(&format!("forged requests with status {}", reply.status));
                 }
             }
         }

@@ -149,7 +149,7 @@ impl Injector {
             })
             .collect();
         if names.iter().all(|name| self.country.is_off(name)) {
-            self.country.tally().see("whole province dark");
+            self.country.tally().see("whole province down");
         }
         let span = self.begin_span(strike, &province.to_string(), format!("{} processes", ended.len()));
         self.wait(strike.lasts_ms).await;
@@ -171,7 +171,7 @@ impl Injector {
         self.wait(strike.lasts_ms).await;
         let others_lead = self.country.leader(province).is_some_and(|leader| leader != name);
         if led && others_lead {
-            self.country.tally().see("another leader while one stood still");
+            self.country.tally().see("new leader while the old one was paused");
         }
         if self.country.generation(name) == generation {
             self.country.hold(name, false);

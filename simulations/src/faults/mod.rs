@@ -89,7 +89,7 @@ impl Faults {
         self.healed.send_replace(true);
         while self.running.join_next().await.is_some() {}
         self.injector.country.sps().wake();
-        self.injector.country.trace().tell("all faults are over");
+        self.injector.country.trace().tell("all faults are healed");
     }
 
     /// Returns the faults injected so far, in order of start time.
@@ -182,7 +182,7 @@ impl Injector {
     fn begin_span(&self, strike: &Strike, target: &str, detail: impl Into<String>) -> Span {
         let detail = detail.into();
         let (kind, now) = (strike.kind.name(), self.country.clock().elapsed_ms());
-        self.country.trace().tell(format!("{kind} strikes {target} {detail}").trim_end().to_owned());
+        self.country.trace().tell(format!("{kind} injected at {target} {detail}").trim_end().to_owned());
         self.country.tally().count(&format!("fault: {kind}"));
         let span = FaultSpan { kind: kind.to_owned(), target: target.to_owned(), detail, from_ms: now, to_ms: now };
         let mut spans = self.spans.lock();
@@ -196,7 +196,7 @@ impl Injector {
 
     /// Counts a fault that was skipped because its target was unavailable or it would have exceeded the fault model.
     fn skip(&self, strike: &Strike) {
-        self.country.tally().count(&format!("spared: {}", strike.kind.name()));
+        self.country.tally().count(&format!("skipped: {}", strike.kind.name()));
     }
 
     /// Waits for `ms`, or until all faults are healed.

@@ -79,13 +79,13 @@ impl Injector {
             if !others.iter().all(|other| is_healthy(other) && is_connected(other)) {
                 undisturbed_since = clock.monotonic();
             } else if clock.monotonic() > undisturbed_since + ELECTION_MAX {
-                let what = format!("{leader} leads on though it has heard nobody for {ELECTION_MAX:?}");
-                country.oracles().object("a leader that hears nobody makes way", "product §8: failover", what);
+                let what = format!("{leader} still leads without any response for {ELECTION_MAX:?}");
+                country.oracles().object("a leader without responses steps down", "product §8: failover", what);
                 break;
             }
         }
         if country.leader(province).is_some_and(|now| now != leader) {
-            country.tally().count("deaf leaders that made way");
+            country.tally().count("deaf leaders that stepped down");
         }
         self.wait(u64::try_from(until.saturating_sub(clock.monotonic()).as_millis()).unwrap_or(0)).await;
         for other in &others {
@@ -102,11 +102,11 @@ impl Injector {
         if province.is_national() {
             self.country.tally().see("national platform cut off");
         } else if self.has_payment_in_flight(province) {
-            self.country.tally().see("home cut off in the middle of a purchase");
+            self.country.tally().see("home province cut off during a purchase");
         }
         self.cut(strike, province.to_string(), "from all other provinces", links).await;
         if !province.is_national() && self.has_payment_in_flight(province) {
-            self.country.tally().see("home cut off in the middle of a purchase");
+            self.country.tally().see("home province cut off during a purchase");
         }
     }
 
@@ -129,13 +129,13 @@ impl Injector {
         let fair = Condition::fair(about);
         let parts = u32::try_from(strike.strength).unwrap_or(u32::MAX);
         let (condition, detail) = match strike.kind {
-            FaultKind::Loss => (Condition { lost: parts, ..fair }, format!("{parts} of a million")),
+            FaultKind::Loss => (Condition { lost: parts, ..fair }, format!("{parts} per million")),
             FaultKind::Delay => {
                 (Condition { delay_ms: (0, strike.strength), ..fair }, format!("up to {} ms", strike.strength))
             }
-            FaultKind::TurnedBits => (Condition { turned: parts, ..fair }, format!("{parts} of a million")),
-            FaultKind::Duplication => (Condition { doubled: parts, ..fair }, format!("{parts} of a million")),
-            _ => (Condition { reordered: parts, delay_ms: (0, 20), ..fair }, format!("{parts} of a million")),
+            FaultKind::TurnedBits => (Condition { turned: parts, ..fair }, format!("{parts} per million")),
+            FaultKind::Duplication => (Condition { doubled: parts, ..fair }, format!("{parts} per million")),
+            _ => (Condition { reordered: parts, delay_ms: (0, 20), ..fair }, format!("{parts} per million")),
         };
         let number = self.country.network().begin(condition);
         let span = self.begin_span(strike, &target, detail);

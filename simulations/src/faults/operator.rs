@@ -106,7 +106,7 @@ impl Injector {
                 continue;
             }
             self.country.install_newest_program(name);
-            self.country.trace().tell(format!("{name} gets the newest program"));
+            self.country.trace().tell(format!("{name} gets the newest binary"));
             // A process that is starting or stopping cannot be stopped yet. One that is down will start with the new
             // binary.
             while self.country.runs_older_program(name) {
@@ -122,7 +122,7 @@ impl Injector {
                 .iter()
                 .any(|name| self.country.runs_older_program(name) || !self.country.has_newest_program(name));
             if mixed && before.is_some() && self.decided_by_old_rules(province) > before {
-                self.country.tally().see("mixed versions decided by the old rules");
+                self.country.tally().see("mixed binaries applied the old state version");
             }
         }
         self.end_span(span);
@@ -208,7 +208,7 @@ pub(super) async fn replace(country: &Country, session: &ApiSession, supervisor:
     country.crash(name, mpss_runtime::memory::Crash::Lost);
     let new = country.replace(name);
     supervisor.clear_disk_errors(name);
-    country.trace().tell(format!("{name} is another machine now, replica {new} instead of {old}"));
+    country.trace().tell(format!("{name} is replaced by replica {new} instead of {old}"));
     let generation = country.generation(name);
     supervisor.start_again(name, generation).await;
     let address = json!({
@@ -238,7 +238,7 @@ pub(super) async fn replace(country: &Country, session: &ApiSession, supervisor:
         }
         clock.sleep(RETRY_INTERVAL).await;
     }
-    let what = format!("{name}: replica {new} could not take the place of {old} in {OPERATOR_TIMEOUT:?}");
+    let what = format!("{name}: replica {new} could not replace {old} in {OPERATOR_TIMEOUT:?}");
     country.oracles().object("a lost machine can be replaced", "product §8: replace a dead node", what);
 }
 

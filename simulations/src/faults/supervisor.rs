@@ -86,8 +86,8 @@ impl Supervisor {
         while clock.monotonic() < until {
             let refused = self.country.fatal(copy);
             if let Some(why) = &refused {
-                self.country.trace().tell(format!("{copy} must not go on: {why}"));
-                self.country.tally().count("copies refused by name");
+                self.country.trace().tell(format!("{copy} halted: {why}"));
+                self.country.tally().count("cloned disks detected");
             }
             if refused.is_some() || self.country.number_of(name) != number {
                 return true;
@@ -192,7 +192,7 @@ impl Supervisor {
 
     fn check_suspect_marker(&self, name: &str) {
         if self.country.device(name).names(LOG).iter().any(|file| file == "doubt") {
-            self.country.tally().see("torn tail put a log in doubt");
+            self.country.tally().see("torn tail marked a log as suspect");
         }
         // The replica started, so any flipped bit was unused or its batch will be replicated again.
         self.health.lock().damaged.remove(name);
@@ -201,17 +201,14 @@ impl Supervisor {
     /// Handles a process that failed to start. Returns `true` if the start should be retried.
     async fn handle_start_failure(&self, name: &str, why: &str) -> bool {
         if why.contains("is damaged") && self.health.lock().damaged.contains(name) {
-            let milestone = if why.contains("snapshot-") {
-                "damaged snapshot refused by name"
-            } else {
-                "damaged log refused by name"
-            };
+            let milestone =
+                if why.contains("snapshot-") { "damaged snapshot detected" } else { "damaged log detected" };
             self.country.tally().see(milestone);
             Box::pin(operator::replace(&self.country, &self.session, self, name)).await;
             return false;
         }
         if !self.may_have_disk_errors(name) {
-            self.country.oracles().object("a process starts again", "product §8: restart", format!("{name}: {why}"));
+            self.country.oracles().object("a process can restart", "product §8: restart", format!("{name}: {why}"));
             return false;
         }
         self.country.clock().sleep(RESTART_DELAY).await;
@@ -223,11 +220,11 @@ impl Supervisor {
     pub fn look(&self) {
         for name in self.country.names() {
             let Some(why) = self.country.fatal(&name) else { continue };
-            self.country.trace().tell(format!("{name} must not go on: {why}"));
+            self.country.trace().tell(format!("{name} halted: {why}"));
             let tally = self.country.tally();
-            tally.count("processes that ended themselves");
+            tally.count("processes that halted");
             if why.contains(FROM_A_COPY) && self.health.lock().copies.remove(&name) {
-                tally.count("copies refused by name");
+                tally.count("cloned disks detected");
                 self.mark_lost(&name);
                 self.country.crash(&name, Crash::Lost);
                 let this = self.clone();
@@ -237,7 +234,7 @@ impl Supervisor {
             let is_disk_error = why.contains("failed") || why.contains("the device says");
             if !(is_disk_error && self.may_have_disk_errors(&name)) {
                 self.country.oracles().object(
-                    "a replica goes on",
+                    "no replica halts",
                     "product §7: debits equal credits after every command",
                     format!("{name}: {why}"),
                 );

@@ -10,7 +10,7 @@ pub(super) struct Acknowledged;
 
 impl Property for Acknowledged {
     fn name(&self) -> &'static str {
-        "what was acknowledged is there"
+        "acknowledged changes are durable"
     }
 
     fn clause(&self) -> &'static str {
@@ -22,13 +22,15 @@ impl Property for Acknowledged {
         let mut wrong = Vec::new();
         for (id, acknowledged) in &told.orders {
             let Ok(order) = id.parse::<OrderId>() else {
-                wrong.push(format!("{id} is no order id"));
+                wrong.push(format!("{id} is not an order id"));
                 continue;
             };
             let Some(leader) = country.leader(acknowledged.serving) else { continue };
             let found = country.read(&leader, |state| state.order(order).map(|order| order.status.name()));
             match found.flatten() {
-                None => wrong.push(format!("order {id} was acknowledged as {} and is not there", acknowledged.status)),
+                None => {
+                    wrong.push(format!("order {id} was acknowledged as {} but does not exist", acknowledged.status))
+                }
                 Some("declined") if acknowledged.status != "declined" && acknowledged.status != "paying" => {
                     wrong.push(format!("order {id} was acknowledged as {} and is declined", acknowledged.status));
                 }
@@ -40,7 +42,7 @@ impl Property for Acknowledged {
             let found = id.parse::<TransferId>().ok();
             let found = found.and_then(|id| country.read(&leader, |state| state.transfer(id).is_some()));
             if found != Some(true) {
-                wrong.push(format!("transfer {id} was acknowledged and is not there"));
+                wrong.push(format!("transfer {id} was acknowledged but does not exist"));
             }
         }
         for ack in &told.acks {

@@ -23,7 +23,7 @@ impl Property for AfterCommit {
     }
 
     fn clause(&self) -> &'static str {
-        "product §4: debit first, then tell the SP"
+        "product §4: debit first, then notify the SP"
     }
 
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
@@ -45,7 +45,7 @@ impl Property for AfterCommit {
                 Vec::new()
             }
             Seen::Text { message_id } if !self.texts.contains(*message_id) => {
-                vec![format!("text {message_id} was sent, and no replica has applied it")]
+                vec![format!("SMS {message_id} was sent, and no replica has applied it")]
             }
             Seen::SmsDelivered { to, text } if !self.contents.contains(&(*to, (*text).to_owned())) => {
                 vec![format!("{to} received {text:?}, and no replica has applied it")]
@@ -56,8 +56,9 @@ impl Property for AfterCommit {
                     NoticeKind::Cancel => &self.cancellations,
                 };
                 let known = known.contains(&notice.order_id);
-                let what =
-                    || format!("{:?} of {} was told, and no replica has applied it", notice.kind, notice.order_id);
+                let what = || {
+                    format!("webhook {:?} of {} was sent, and no replica has applied it", notice.kind, notice.order_id)
+                };
                 (!known).then(what).into_iter().collect()
             }
             _ => Vec::new(),

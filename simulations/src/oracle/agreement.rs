@@ -38,7 +38,9 @@ impl Property for Agreement {
                 let before = self.digests.range((*province, 0)..=(*province, state.index())).next_back();
                 match before {
                     Some(((_, index), (_, digest))) if *index == state.index() && *digest != state.digest() => {
-                        vec![format!("{machine} took a snapshot of entry {index} with another digest than was applied")]
+                        vec![format!(
+                            "{machine} installed a snapshot of entry {index} whose digest differs from the applied one"
+                        )]
                     }
                     _ => Vec::new(),
                 }
@@ -74,7 +76,7 @@ fn apart(country: &crate::country::Country) -> Vec<String> {
                 Some(at) => {
                     seen.insert(name, at);
                 }
-                None => wrong.push(format!("{name} does not run")),
+                None => wrong.push(format!("{name} is not running")),
             }
         }
         let first = seen.values().next().copied();

@@ -24,7 +24,7 @@ fn given(state: &State, wrong: &mut Vec<String>) -> Given {
             order.status != OrderStatus::Delivered || order.refunded.is_positive() || order.refund_pending.is_positive()
         });
         if let Some(order) = undone {
-            wrong.push(format!("{} was given for the bet {}, which is {}", award.id, order.id, order.status.name()));
+            wrong.push(format!("{} was awarded for the bet {}, which is {}", award.id, order.id, order.status.name()));
         }
     }
     let accepted = state.awards().filter(|award| award.status == AwardStatus::Accepted);
@@ -61,11 +61,17 @@ impl Property for Awards {
         }
         for (award, what) in &all_given {
             if all_taken.get(award) != Some(what) {
-                wrong.push(format!("{award}: {what:?} was given, and {:?} taken at home", all_taken.get(award)));
+                wrong.push(format!(
+                    "{award}: {what:?} was awarded, but {:?} was credited in the home province",
+                    all_taken.get(award)
+                ));
             }
         }
         for award in all_taken.keys().filter(|award| !all_given.contains_key(award)) {
-            wrong.push(format!("{award}: {:?} was taken at home and does not stand", all_taken[award]));
+            wrong.push(format!(
+                "{award}: {:?} was credited in the home province without a valid award",
+                all_taken[award]
+            ));
         }
         wrong
     }

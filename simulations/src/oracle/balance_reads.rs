@@ -43,7 +43,7 @@ pub(crate) fn out_of_order(acks: &[Ack], reads: &[Read]) -> Vec<String> {
         let must = before.checked_sub(1).map_or(0, |last| positions[last].1);
         if read.index < must {
             wrong.push(format!(
-                "{} read {} at entry {} of {}, sent at {} ms, when entry {must} was known to be there",
+                "{} read {} at entry {} of {}, sent at {} ms, after entry {must} was acknowledged",
                 read.who, read.balance, read.index, read.province, read.sent_ms
             ));
         }

@@ -55,7 +55,9 @@ impl BillPayers {
         let Paying { msisdn, customer, amount, .. } = paying;
         let known = customer.and_then(|customer| self.known.get(&(home, msisdn, customer)));
         let Some((at, with)) = known else {
-            return Some(format!("{msisdn} pays without the password for {customer:?}, and never did with it"));
+            return Some(format!(
+                "{msisdn} pays without the password for {customer:?}, without an earlier payment with the password"
+            ));
         };
         if now.ms_since(*at) >= policy.known_for_ms || version.is_some_and(|version| version != *with) {
             return Some(format!("{msisdn} pays without the password, and gave password {with} at {at:?}"));
@@ -67,7 +69,7 @@ impl BillPayers {
 
 impl Property for BillPayers {
     fn name(&self) -> &'static str {
-        "a bill goes without the password only where it may"
+        "password-free bill payments obey the policy"
     }
 
     fn clause(&self) -> &'static str {

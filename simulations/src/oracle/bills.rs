@@ -63,7 +63,7 @@ impl Property for Bills {
             }
         }
         let twice = self.standing.iter().filter(|(_, orders)| orders.len() > 1);
-        wrong.extend(twice.map(|((_, _, number), orders)| format!("bill {number} is with {orders:?}")));
+        wrong.extend(twice.map(|((_, _, number), orders)| format!("bill {number} is paid by {orders:?}")));
         wrong.into_iter().map(|what| format!("entry {} of {province}: {what}", entry.index)).collect()
     }
 

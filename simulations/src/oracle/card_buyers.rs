@@ -35,7 +35,7 @@ impl CardBuyers {
         let place = (card.product, card.number);
         match (self.shown.get(&place), card.state) {
             (Some(before), CardState::Shown(now)) if *before == now => None,
-            (Some(before), now) => Some(format!("card {} was shown with {before} and is {now:?}", place.1.masked())),
+            (Some(before), now) => Some(format!("card {} was revealed with {before} and is {now:?}", place.1.masked())),
             (None, CardState::Shown(now)) => {
                 self.shown.insert(place, now);
                 None
@@ -54,18 +54,18 @@ fn shown_otherwise(reveals: &[Reveal]) -> Vec<String> {
         let order = reveal.order.as_str();
         let before = *first.entry(order).or_insert(reveal);
         if (&before.cards, &before.shown_at) != (&reveal.cards, &reveal.shown_at) {
-            wrong.push(format!("{order} was shown as {before:?}, then as {reveal:?}"));
+            wrong.push(format!("{order} was revealed as {before:?}, then as {reveal:?}"));
         }
         if reveal.cards.is_empty() {
-            wrong.push(format!("{order} was shown without a card"));
+            wrong.push(format!("{order} was revealed without a card"));
         }
         for [number, pin, _] in &reveal.cards {
             let with = *orders.entry(number).or_insert(order);
             if with != order {
-                wrong.push(format!("card {number} was shown with {with} and with {order}"));
+                wrong.push(format!("card {number} was revealed with {with} and with {order}"));
             }
             if *pin != pin_of(number) {
-                wrong.push(format!("card {number} of {order} was shown with a PIN that is not printed on it"));
+                wrong.push(format!("card {number} of {order} was revealed with a wrong PIN"));
             }
         }
     }
@@ -110,13 +110,13 @@ impl Property for CardBuyers {
             });
             let Some((buyer, cards)) = found else { continue };
             if buyer.as_ref() != Some(&reveal.by) {
-                wrong.push(format!("{id} was shown to {}; its buyer is {buyer:?}", reveal.by));
+                wrong.push(format!("{id} was revealed to {}; its buyer is {buyer:?}", reveal.by));
             }
             let told: Vec<_> = reveal.cards.iter().map(|[number, _, last_day]| (number, last_day.parse())).collect();
             let kept: Vec<_> = cards.iter().map(|(number, last_day, _)| (number, Ok(*last_day))).collect();
             let stay = cards.iter().all(|(.., state)| *state == CardState::Shown(id));
             if told != kept || !stay {
-                wrong.push(format!("{id} was shown with {told:?} and has {cards:?}"));
+                wrong.push(format!("{id} was revealed with {told:?} and has {cards:?}"));
             }
         }
         wrong

@@ -15,7 +15,7 @@ use super::{AtRest, Property};
 use crate::country::Country;
 use crate::tally::Tally;
 
-pub(super) const SAME_ANSWERS: (&str, &str) = ("cold rows change no answer", "product §4: identity; decision 0113");
+pub(super) const SAME_ANSWERS: (&str, &str) = ("eviction changes no result", "product §4: idempotency; decision 0113");
 
 /// The shadow states of all provinces. Cheap to clone.
 #[derive(Clone)]
@@ -57,7 +57,7 @@ impl Twins {
         let mut wrong: Vec<_> = answers
             .filter(|(_, (cold, warm))| cold != warm)
             .map(|(command, (cold, warm))| {
-                format!("{:?} is answered {cold:?}, and {warm:?} with all rows in memory", command.verb)
+                format!("{:?} returned {cold:?}, but {warm:?} with all rows in memory", command.verb)
             })
             .collect();
         let journal: Vec<_> =
@@ -79,7 +79,7 @@ impl Twins {
             match (&command.verb, &reply.outcome) {
                 (Verb::Recall(recall), Outcome::Done) => self.tally.add("rows recalled", recall.proofs.len() as u64),
                 (Verb::Recall(_), _) => self.tally.count("cold rows: proofs refused"),
-                (_, Outcome::NotInMemory) => self.tally.count("cold rows: commands sent back for rows"),
+                (_, Outcome::NotInMemory) => self.tally.count("cold rows: commands that needed a recall"),
                 _ => {}
             }
         }
@@ -87,7 +87,7 @@ impl Twins {
             let JournalBody::Cold(cold) = &record.body else { continue };
             match **cold {
                 ColdRecord::Page(..) => self.tally.count("cold rows: pages"),
-                ColdRecord::Late { .. } => self.tally.count("cold rows: left late or again"),
+                ColdRecord::Late { .. } => self.tally.count("cold rows: evicted individually"),
                 ColdRecord::Block(..) => self.tally.count("blocks evicted"),
                 ColdRecord::Serials(_) => {}
             }
@@ -115,7 +115,7 @@ pub(super) struct RowsAreKept(pub(super) Twins);
 
 impl Property for RowsAreKept {
     fn name(&self) -> &'static str {
-        "what has left memory is on every disk"
+        "evicted rows are on every disk"
     }
 
     fn clause(&self) -> &'static str {

@@ -50,14 +50,14 @@ impl DebitsAtHome {
         let home = home_in(plan, msisdn);
         (home != Some(province)).then(|| {
             let home = home.map_or("nowhere".to_owned(), |home| home.to_string());
-            format!("{province} debited {msisdn}, who is at home in {home} by plan {}", plan.epoch)
+            format!("{province} debited {msisdn}, whose home is {home} under plan {}", plan.epoch)
         })
     }
 }
 
 impl Property for DebitsAtHome {
     fn name(&self) -> &'static str {
-        "debits are made at home"
+        "only the home province debits"
     }
 
     fn clause(&self) -> &'static str {

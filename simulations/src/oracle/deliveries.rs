@@ -32,13 +32,15 @@ impl Property for Deliveries {
             for (id, status, from_vault, record) in orders.unwrap_or_default() {
                 let (accepted, cancelled) = (record.delivered > 0, record.cancelled);
                 if from_vault && accepted {
-                    wrong.push(format!("{leader}: order {id} is {status} from the vault, and its SP was asked"));
+                    wrong.push(format!(
+                        "{leader}: order {id} is {status} from the vault, but its SP received a webhook"
+                    ));
                 }
                 if matches!(status, "delivered" | "partly_refunded") && !accepted && !from_vault {
-                    wrong.push(format!("{leader}: order {id} is {status}, and its SP never said yes"));
+                    wrong.push(format!("{leader}: order {id} is {status}, but its SP never accepted it"));
                 }
                 if status == "reversed" && accepted && !cancelled {
-                    wrong.push(format!("{leader}: order {id} is reversed, and its SP was not told to call it off"));
+                    wrong.push(format!("{leader}: order {id} is reversed, but its SP received no cancellation"));
                 }
             }
         }

@@ -10,11 +10,11 @@ pub(super) struct Finality;
 
 impl Property for Finality {
     fn name(&self) -> &'static str {
-        "everything comes to its end"
+        "all transactions complete"
     }
 
     fn clause(&self) -> &'static str {
-        "product §4: no order stays open for ever"
+        "product §4: no order stays open forever"
     }
 
     fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
@@ -57,6 +57,6 @@ pub(crate) fn open_in(machine: &str, state: &State) -> Vec<String> {
     let transfers = transfers.map(|transfer| format!("{machine}: transfer {} is crediting", transfer.id));
     let waiting = state.effects_from(EffectId::default()).count();
     let first = state.effects_from(EffectId::default()).next();
-    let effects = first.map(|first| format!("{machine}: {waiting} effects wait, first {first:?}"));
+    let effects = first.map(|first| format!("{machine}: {waiting} effects are pending, first {first:?}"));
     orders.chain(transfers).chain(effects).collect()
 }

@@ -8,7 +8,7 @@ pub(super) struct Group;
 
 impl Property for Group {
     fn name(&self) -> &'static str {
-        "the group is the machines there are"
+        "membership matches the machines"
     }
 
     fn clause(&self) -> &'static str {

@@ -19,11 +19,11 @@ pub(super) struct LateDebits {
 
 impl Property for LateDebits {
     fn name(&self) -> &'static str {
-        "a late debit revives nothing"
+        "a reversed payment never debits"
     }
 
     fn clause(&self) -> &'static str {
-        "product §4: a late answer revives nothing"
+        "product §4: a late response has no effect"
     }
 
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {

@@ -91,10 +91,10 @@ impl Limits {
         self.days.insert((id, what), (day, -amount));
         let (per_payment, daily) = account.limits_since(decided)?;
         if -amount > per_payment {
-            return Some(format!("{what:?} took {} at once, the limit is {per_payment}", -amount));
+            return Some(format!("{what:?} debited {} at once, but the limit is {per_payment}", -amount));
         }
         let used = if counted > daily { counted - self.given_up(state, id, day) } else { counted };
-        (used > daily).then(|| format!("{what:?} makes {used} of the day's {daily}"))
+        (used > daily).then(|| format!("{what:?} brings the daily usage to {used}, but the limit is {daily}"))
     }
 
     /// A reversal restores the daily usage only on the day of the debit.
@@ -125,7 +125,7 @@ impl Property for Limits {
     }
 
     fn clause(&self) -> &'static str {
-        "product §4: bounds are accounts, not checks"
+        "product §4: limits are enforced in the state machine"
     }
 
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
@@ -165,7 +165,7 @@ impl Property for Limits {
                     account.balance += line.amount;
                     if account.balance.is_negative() || account.balance != line.balance {
                         let (ours, told) = (account.balance, line.balance);
-                        wrong.push(format!("{machine}: account {id} has {ours} by its journal and is told {told}"));
+                        wrong.push(format!("{machine}: account {id} has {ours} according to the journal, but the statement shows {told}"));
                         account.balance = told;
                     }
                 }

@@ -12,11 +12,11 @@ pub(super) struct LogTimes;
 
 impl Property for LogTimes {
     fn name(&self) -> &'static str {
-        "time in the log is right"
+        "log time stays near real time"
     }
 
     fn clause(&self) -> &'static str {
-        "product §4: identity; deadlines are log time"
+        "product §4: idempotency; deadlines are log time"
     }
 
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {

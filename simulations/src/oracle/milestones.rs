@@ -43,18 +43,18 @@ impl Milestones {
             OrderEvent::ReversalAsked(_, reason) => {
                 self.tally.count(&format!("reversals: {}", reason.name()));
                 match reason {
-                    ReversalReason::PaymentUnknown => self.tally.see("payment given up at its bound"),
+                    ReversalReason::PaymentUnknown => self.tally.see("payment abandoned at its deadline"),
                     ReversalReason::DeliveryTimedOut => self.tally.see("delivery deadline passed"),
                     _ => {}
                 }
                 if before.is_some_and(|(event, _)| event == OrderEvent::PaymentAsked) {
-                    self.tally.see("reversal while the payment was under way");
+                    self.tally.see("reversal during the payment");
                 }
             }
-            OrderEvent::LatePayment => self.tally.see("late payment revived nothing"),
-            OrderEvent::LateAcceptance => self.tally.see("late acceptance changed nothing"),
+            OrderEvent::LatePayment => self.tally.see("payment response after the reversal"),
+            OrderEvent::LateAcceptance => self.tally.see("SP acceptance after the reversal"),
             OrderEvent::Paid if before.is_some_and(|(_, taken)| at.ms_since(taken) > takeover_ms) => {
-                self.tally.see("payment taken over from a dead asker");
+                self.tally.see("payment taken over from a crashed node");
             }
             _ => {}
         }
@@ -78,7 +78,7 @@ impl Property for Milestones {
     }
 
     fn clause(&self) -> &'static str {
-        "what a sweep must have seen"
+        "required coverage of a sweep"
     }
 
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
@@ -95,7 +95,7 @@ impl Property for Milestones {
             Seen::Installed { machine, state, .. } => {
                 let applied = self.applied.entry((*machine).to_owned()).or_default();
                 if state.index() > *applied {
-                    self.tally.see("snapshot installed on a laggard");
+                    self.tally.see("snapshot installed on a lagging replica");
                     self.tally.count("snapshots installed from a leader");
                 }
                 *applied = state.index().max(*applied);
@@ -131,7 +131,7 @@ impl Milestones {
                     self.tally.count("audit checkpoints cosigned");
                 }
                 JournalBody::Posted { reason: PostingReason::TransferReturned(_), .. } => {
-                    self.tally.see("transfer came back");
+                    self.tally.see("transfer returned");
                 }
                 JournalBody::AccountChanged { change: AccountChange::PasswordLocked { .. }, .. } => {
                     self.tally.see("password locked");
@@ -139,19 +139,19 @@ impl Milestones {
                 JournalBody::AccountChanged { change: AccountChange::Thawed, .. }
                     if entry.batch.commands.iter().any(|command| command.verb == Verb::Tick) =>
                 {
-                    self.tally.see("account thawed on its date");
+                    self.tally.see("account unfrozen at its end date");
                 }
                 _ => {}
             }
         }
         if entry.batch.raises_to().is_some() && self.open.contains(&province) {
-            self.tally.see("newer rules in force in mid-operation");
+            self.tally.see("state version raised during the workload");
         }
         for (command, reply) in entry.batch.commands.iter().zip(entry.replies) {
             if reply.replayed {
-                self.tally.see("request came twice and had one answer");
+                self.tally.see("duplicate request replayed");
                 if self.crashed_at.get(&province).is_some_and(|crashed| reply.index <= *crashed) {
-                    self.tally.see("request came again after a restart");
+                    self.tally.see("request replayed after a restart");
                 }
             }
             match (&command.verb, &reply.outcome) {
@@ -159,7 +159,7 @@ impl Milestones {
                 (Verb::ReversePayment(command::ReversePayment { payment, .. }), Outcome::Reversed)
                     if entry.state.payment(*payment).is_some_and(|payment| payment.order.is_none()) =>
                 {
-                    self.tally.see("reversal came before its payment");
+                    self.tally.see("reversal arrived before its payment");
                 }
                 (Verb::RecordRefund(command::RecordRefund { result: Ok(()), .. }), Outcome::Refund(..)) => {
                     self.tally.see("refund across provinces");

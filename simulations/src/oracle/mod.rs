@@ -330,7 +330,7 @@ impl Oracles {
                 Some(Subject::Recharge(top_up) | Subject::BankTopUp(top_up)) => top_up.to_string(),
                 Some(Subject::GiveBack(difference)) => difference.to_string(),
                 Some(Subject::Payout(settlement)) => settlement.to_string(),
-                None => "what is forgotten".to_owned(),
+                None => "a pruned row".to_owned(),
             };
             self.trace.tell(format!("{province}: call {call} for {about}: {} is {}", step.name(), phase.name()));
         }

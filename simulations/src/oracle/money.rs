@@ -76,7 +76,7 @@ impl Property for Money {
             let booked: i128 =
                 balance.lines.iter().filter(|line| line.name == "wallets").map(|line| line.credit - line.debit).sum();
             if booked != held {
-                wrong.push(format!("{leader}: wallets hold {held}, the books say {booked}"));
+                wrong.push(format!("{leader}: wallets hold {held}, the ledger shows {booked}"));
             }
             wallets += booked;
             for (account, debit) in traded {
@@ -98,7 +98,7 @@ impl Property for Money {
         }
         if cash != wallets + owed + on_its_way {
             wrong.push(format!(
-                "paid in {}, but {} in wallets, {} owed to SPs, the UPP, winners and the tax office, {} on its way",
+                "paid in {}, but {} in wallets, {} owed to SPs, the UPP, winners and the tax office, {} in flight",
                 yuan(cash),
                 yuan(wallets),
                 yuan(owed),

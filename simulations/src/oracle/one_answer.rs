@@ -34,7 +34,7 @@ impl OneAnswer {
         let first = first.filter(|first| of_order || at.ms_since(first.at) <= window_ms);
         let Some(first) = first else {
             if reply.replayed {
-                return Some(format!("entry {} answers a request again that was never answered", reply.index));
+                return Some(format!("entry {} replays a request that has no earlier reply", reply.index));
             }
             let transient = matches!(reply.outcome, Outcome::Refused(refusal) if refusal.is_transient());
             if !transient && reply.outcome != Outcome::Refused(Refusal::DuplicateRequest) {
@@ -46,26 +46,24 @@ impl OneAnswer {
         };
         if first.content != request.content {
             let refused = reply.outcome == Outcome::Refused(Refusal::DuplicateRequest);
-            return (!refused).then(|| format!("a request id of entry {} was taken with other content", first.index));
+            return (!refused)
+                .then(|| format!("a request id of entry {} was accepted with other content", first.index));
         }
         let same = reply.replayed && reply.index == first.index && reply.outcome == first.outcome;
         (!same).then(|| {
             let (before, now) = (&first.outcome, &reply.outcome);
-            format!(
-                "the request of entry {} was answered {before:?}, then {now:?} by entry {}",
-                first.index, reply.index
-            )
+            format!("the request of entry {} returned {before:?}, then {now:?} by entry {}", first.index, reply.index)
         })
     }
 }
 
 impl Property for OneAnswer {
     fn name(&self) -> &'static str {
-        "one request has one answer"
+        "requests are idempotent"
     }
 
     fn clause(&self) -> &'static str {
-        "product §4: identity"
+        "product §4: idempotency"
     }
 
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {

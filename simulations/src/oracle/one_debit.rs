@@ -19,7 +19,7 @@ impl Property for OneDebit {
     }
 
     fn clause(&self) -> &'static str {
-        "product §4: identity"
+        "product §4: idempotency"
     }
 
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {

@@ -28,7 +28,7 @@ impl PaymentCodes {
         }
         self.tally.count("payment codes used");
         let Some((at, good_for)) = self.issued.get(&code).copied() else {
-            return Some(format!("{code:?} pays {order}, and nobody was given it"));
+            return Some(format!("{code:?} pays {order}, but was never issued"));
         };
         let wrong = amount > good_for || now >= at.plus_ms(GOOD_MS);
         wrong.then(|| format!("{code:?} of {good_for}, issued at {at:?}, pays {amount} for {order} at {now:?}"))

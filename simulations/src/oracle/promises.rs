@@ -27,17 +27,19 @@ fn broken(asked: &bytes::Bytes, answer: &[u8], durable: &DurableLog, snapshot: O
         }
         Promise::Voted(ballot) => (!has_voted(durable, ballot))
             .then(|| format!("voted for {ballot:?}, and the vote on its disk is {:?}", durable.vote)),
-        Promise::Installed(_) => snapshot.is_none().then(|| "took a snapshot, and none is on its disk".to_owned()),
+        Promise::Installed(_) => {
+            snapshot.is_none().then(|| "acknowledged a snapshot, but none is on its disk".to_owned())
+        }
     }
 }
 
 impl Property for Promises {
     fn name(&self) -> &'static str {
-        "promises are kept on disk"
+        "Raft acknowledgements are durable"
     }
 
     fn clause(&self) -> &'static str {
-        "product §4: an answered purchase survives any one machine"
+        "product §4: an acknowledged purchase survives any one machine"
     }
 
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {

@@ -78,11 +78,11 @@ fn taken(state: &State) -> BTreeMap<AccountId, Taken> {
 
 impl Property for Rails {
     fn name(&self) -> &'static str {
-        "peers have taken what the payments say"
+        "provider debits match the payments"
     }
 
     fn clause(&self) -> &'static str {
-        "product §4: a time-out is unknown, never failed"
+        "product §4: a timeout is unknown, never failed"
     }
 
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
@@ -97,16 +97,16 @@ impl Property for Rails {
                 if self.ended.insert(call, phase).is_none() {
                     self.tally.count(&format!("calls: {} {}", step.name(), phase.name()));
                 } else if phase == Phase::Superseded {
-                    self.tally.count("calls: approved after they were given up");
+                    self.tally.count("calls: approved after abandonment");
                 }
             }
             // Reconciliation searches for a call only in the files up to its deadline.
             let is_past = |row: &Call| row.sent > 1 && record.at > row.bound;
             if phase == Phase::Sent && entry.state.call(call).is_some_and(is_past) {
-                wrong.push(format!("{province}: {call} is sent again past its bound"));
+                wrong.push(format!("{province}: {call} is resent after its deadline"));
             }
             if phase == Phase::Asking {
-                self.tally.count("calls: asked about");
+                self.tally.count("calls: queried");
             }
             if phase == Phase::Abandoned && step != CallStep::Undo {
                 self.tally.count("calls: left to reconciliation");
@@ -137,9 +137,9 @@ impl Property for Rails {
                 (accounts.collect::<Vec<_>>(), given_up, open)
             });
             let Some((accounts, given_up, open)) = seen else { continue };
-            wrong.extend(open.map(|id| format!("{leader}: {id} has not come to its end")));
+            wrong.extend(open.map(|id| format!("{leader}: {id} is not final")));
             if given_up {
-                wrong.push(format!("{leader}: a call was left to reconciliation although everybody answers again"));
+                wrong.push(format!("{leader}: a call was left to reconciliation although all systems respond again"));
             }
             for (msisdn, means, taken, doubt) in accounts {
                 let purse = match means {
@@ -169,16 +169,16 @@ impl Property for Rails {
             let agrees =
                 |found: Taken| (found.gone - expected.gone).abs().max((found.held - expected.held).abs()) <= doubt;
             if !found.is_some_and(agrees) {
-                wrong.push(format!("{purse:?}: {expected:?} was paid, the peer has {found:?}"));
+                wrong.push(format!("{purse:?}: {expected:?} was paid, but the provider has {found:?}"));
             }
         }
         let most = country.rails().look_at_ismp(mpss_simulators::ismp::IsmpBook::most_asked);
         if most > ASKS_MAX {
-            wrong.push(format!("the ISMP was asked {most} times about one call"));
+            wrong.push(format!("the ISMP was queried {most} times about one call"));
         }
         let most = country.rails().upp().most_asked();
         if most > ASKS_MAX {
-            wrong.push(format!("the UPP was asked {most} times about one call"));
+            wrong.push(format!("the UPP was queried {most} times about one call"));
         }
         wrong
     }

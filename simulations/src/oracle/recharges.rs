@@ -77,7 +77,7 @@ impl Property for Recharges {
                     credited.entry(row.card).or_default().push(row.id);
                     if self.credited.get(&row.id) != Some(&row.amount) {
                         let booked = self.credited.get(&row.id);
-                        wrong.push(format!("{} of {} is credited and {booked:?} is in the books", row.id, row.amount));
+                        wrong.push(format!("{} of {} is credited and {booked:?} is in the ledger", row.id, row.amount));
                     }
                 }
             }
@@ -89,7 +89,7 @@ impl Property for Recharges {
             wrong.push(format!("cards of {used} were used, and {sum} was credited"));
         }
         if kept > 0 && doubt == Money::ZERO {
-            wrong.push(format!("{kept} recharge cards are set aside for nobody"));
+            wrong.push(format!("{kept} recharge cards are still reserved"));
         }
         wrong
     }

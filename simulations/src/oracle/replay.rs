@@ -26,7 +26,7 @@ impl Replay {
 
 impl Property for Replay {
     fn name(&self) -> &'static str {
-        "a naive replay gives equal answers"
+        "the reference model agrees"
     }
 
     fn clause(&self) -> &'static str {

@@ -24,11 +24,11 @@ pub(super) struct Reversals {
 
 impl Property for Reversals {
     fn name(&self) -> &'static str {
-        "reversals are made once and exactly"
+        "a reversal returns the exact amount once"
     }
 
     fn clause(&self) -> &'static str {
-        "product §5, 6.5: exactly once, whatever is repeated, late or out of order"
+        "product §5, 6.5: exactly once, despite duplicated, late or reordered messages"
     }
 
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
@@ -52,14 +52,15 @@ impl Property for Reversals {
                     if line.amount != payment.taken || payment.refunded != Money::ZERO {
                         let (taken, back) = (payment.taken, line.amount);
                         let refunded = payment.refunded;
-                        wrong.push(format!("{province}: {order} took {taken}, refunded {refunded}, reversed {back}"));
+                        wrong
+                            .push(format!("{province}: {order} debited {taken}, refunded {refunded}, reversed {back}"));
                     }
                 }
                 _ => {
                     payment.refunded += line.amount;
                     if payment.refunded > payment.taken || payment.reversed.is_some() {
                         let (taken, refunded) = (payment.taken, payment.refunded);
-                        wrong.push(format!("{province}: {order} took {taken} and refunded {refunded}"));
+                        wrong.push(format!("{province}: {order} debited {taken} and refunded {refunded}"));
                     }
                 }
             }

@@ -18,11 +18,11 @@ pub(super) struct Rights;
 
 impl Property for Rights {
     fn name(&self) -> &'static str {
-        "nobody acts beyond their rights"
+        "forged requests are rejected"
     }
 
     fn clause(&self) -> &'static str {
-        "source §12: a replica or a province speaks for itself alone"
+        "source §12: a replica or a province acts only in its own name"
     }
 
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
@@ -42,10 +42,10 @@ impl Property for Rights {
             Seen::OverHttp { from, to, path, body, answered: true }
                 if from.starts_with(IMPOSTOR) && decode::<PeerAnswer>(body).is_ok() =>
             {
-                vec![format!("{to} answers {path} to {from}")]
+                vec![format!("{to} serves {path} to {from}")]
             }
             Seen::Answering { machine, request, answer, .. } if was_believed(request, answer) => {
-                vec![format!("{machine} believes a forged envelope")]
+                vec![format!("{machine} accepts a forged envelope")]
             }
             _ => Vec::new(),
         }

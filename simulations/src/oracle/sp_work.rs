@@ -16,11 +16,11 @@ pub(super) struct SpWork;
 
 impl Property for SpWork {
     fn name(&self) -> &'static str {
-        "SPs do not work for nothing"
+        "SPs are not overloaded"
     }
 
     fn clause(&self) -> &'static str {
-        "product §5, 6.3.1 steps 3 and 4: delivered by the deadline, or given back"
+        "product §5, 6.3.1 steps 3 and 4: delivered by the deadline, or reversed"
     }
 
     fn at_rest(&mut self, rest: &AtRest<'_>) -> Vec<String> {
@@ -42,7 +42,7 @@ impl Property for SpWork {
             });
             let judged = work.into_iter().filter(|(_, (taken, late))| *taken >= JUDGED_FROM && late * 4 > *taken);
             wrong.extend(judged.map(|(sp, (taken, late))| {
-                format!("{leader}: SP {sp} took {taken} orders, and {late} of them were given back as late")
+                format!("{leader}: SP {sp} accepted {taken} orders, and {late} of them were reversed as late")
             }));
         }
         wrong

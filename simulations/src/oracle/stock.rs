@@ -28,7 +28,7 @@ pub(super) struct Stock {
 impl Stock {
     fn batch(&mut self, (product, batch): (ProductId, BatchId), results: &[CardResult], index: u64) -> Option<String> {
         if let Some(before) = self.batches.get(&(product, batch)) {
-            let what = || format!("batch {batch} of {product} came to {before:?}, then to {results:?}");
+            let what = || format!("batch {batch} of {product} returned {before:?}, then {results:?}");
             return (before != results).then(what);
         }
         self.batches.insert((product, batch), results.to_vec());
@@ -58,7 +58,9 @@ impl Stock {
             // No run is long enough for a card to be pruned.
             let (told, kept) = (state.stock(*product), kept.get(product).copied().unwrap_or_default());
             if told != Some(kept) || kept.loaded != *loaded {
-                wrong.push(format!("{loaded} cards of {product} were loaded, {kept:?} are there, {told:?} is told"));
+                wrong.push(format!(
+                    "{loaded} cards of {product} were loaded, {kept:?} exist, and the stock reports {told:?}"
+                ));
             }
         }
         wrong
@@ -81,17 +83,17 @@ impl Stock {
             OrderStatus::Declined | OrderStatus::Reversing | OrderStatus::Reversed => cards.is_none(),
             _ => cards == Some(i64::from(order.quantity)),
         };
-        (!right).then(|| format!("{id} is {} with {pieces} cards to have and has {cards:?}", order.status.name()))
+        (!right).then(|| format!("{id} is {} and should have {pieces} cards, but has {cards:?}", order.status.name()))
     }
 }
 
 impl Property for Stock {
     fn name(&self) -> &'static str {
-        "what is sold from stock was there"
+        "stock is never oversold"
     }
 
     fn clause(&self) -> &'static str {
-        "product §3: out of stock is a refusal before any debit; §4: bounds are accounts"
+        "product §3: out of stock is a refusal before any debit; §4: limits are enforced in the state machine"
     }
 
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {

@@ -22,11 +22,11 @@ pub(super) struct Texts {
 
 impl Property for Texts {
     fn name(&self) -> &'static str {
-        "every account change is told"
+        "every account change sends an SMS"
     }
 
     fn clause(&self) -> &'static str {
-        "source §5.4: every account change is told by SMS"
+        "source §5.4: every account change sends an SMS"
     }
 
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
@@ -84,7 +84,7 @@ impl Property for Texts {
         }
         let wrong = owed.into_iter().filter(|(_, owed)| *owed != 0);
         wrong
-            .map(|(msisdn, owed)| format!("entry {} of {province} owes {msisdn} {owed} more texts", entry.index))
+            .map(|(msisdn, owed)| format!("entry {} of {province} owes {msisdn} {owed} more SMS", entry.index))
             .collect()
     }
 

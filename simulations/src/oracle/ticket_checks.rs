@@ -34,7 +34,7 @@ fn let_through_twice(checks: &[Check]) -> Vec<String> {
     for check in checks.iter().filter(|check| matches!(check.verdict, Verdict::Checked(_))) {
         let before = *first.entry(check.ticket).or_insert(check);
         if before != check {
-            wrong.push(format!("{} was let through by {before:?} and by {check:?}", check.ticket));
+            wrong.push(format!("{} was admitted by {before:?} and by {check:?}", check.ticket));
         }
     }
     wrong
@@ -79,7 +79,7 @@ impl Property for TicketChecks {
             let in_rows = now.iter().filter(|ticket| matches!(ticket, Ticket::Checked { .. })).count();
             let in_log = self.checked.range((order, 0)..=(order, u32::MAX)).count();
             if in_rows != in_log {
-                wrong.push(format!("{in_log} tickets of {order} were checked, {in_rows} are told to be"));
+                wrong.push(format!("{in_log} tickets of {order} were checked, but {in_rows} are marked as checked"));
             }
         }
         wrong.into_iter().map(|what| format!("entry {} of {province}: {what}", entry.index)).collect()
@@ -101,7 +101,7 @@ impl Property for TicketChecks {
                 (Verdict::NoGood, _) => true,
             };
             if !right {
-                wrong.push(format!("a gate was told {check:?}, and the ticket is {now:?}"));
+                wrong.push(format!("a gate received {check:?}, and the ticket is {now:?}"));
             }
         }
         wrong

@@ -16,7 +16,7 @@ pub(super) struct Upp {
 
 impl Property for Upp {
     fn name(&self) -> &'static str {
-        "an order of the UPP is paid once, and it knows"
+        "a UPP order is paid once and reported"
     }
 
     fn clause(&self) -> &'static str {
@@ -62,7 +62,7 @@ impl Property for Upp {
             let Some((views, due)) = seen else { continue };
             let owed: Money = views.iter().map(|view| owed_by(view.status, view.amount, view.refunded)).sum();
             if i128::from(owed.as_fen()) != due {
-                wrong.push(format!("{leader}: the UPP is owed {owed} for orders, the books say {due} fen"));
+                wrong.push(format!("{leader}: the UPP is owed {owed} for orders, the ledger shows {due} fen"));
             }
             for view in views {
                 // The previous home province has the payment, and the current one only its reversal.
@@ -76,14 +76,15 @@ impl Property for Upp {
             let view = kept.remove(&number);
             let status = view.as_ref().map(|view| view.status);
             if !agrees(order.heard, status) {
-                wrong.push(format!("{number}: the UPP has heard {:?}, and it is {status:?}", order.heard));
+                wrong.push(format!("{number}: the UPP received {:?}, but the status is {status:?}", order.heard));
             }
             let owed = view.map_or(Money::ZERO, |view| owed_by(view.status, view.amount, view.refunded));
             if owed != believed(&order) {
-                wrong.push(format!("{number}: the UPP believes in {}, its home in {owed}", believed(&order)));
+                wrong
+                    .push(format!("{number}: the UPP expects {}, but the home province owes {owed}", believed(&order)));
             }
         }
-        wrong.extend(kept.into_keys().map(|number| format!("{number} is kept, and the UPP never took it")));
+        wrong.extend(kept.into_keys().map(|number| format!("{number} is stored, but the UPP never placed it")));
         wrong
     }
 }

@@ -25,12 +25,12 @@ impl Used {
     fn happens(&mut self, event: OrderEvent, amount: Money, pieces: i64) -> Option<&'static str> {
         let under_way = self.refunds.values().any(|(_, answered)| !answered);
         let wrong = match event {
-            OrderEvent::CardsShown if self.reversed => Some("its cards are shown after it was reversed"),
-            OrderEvent::CardsShown if under_way => Some("its cards are shown while they are refunded"),
+            OrderEvent::CardsShown if self.reversed => Some("its cards are revealed after it was reversed"),
+            OrderEvent::CardsShown if under_way => Some("its cards are revealed while they are refunded"),
             OrderEvent::TicketChecked(_) if self.reversed => Some("a ticket of it is checked after it was reversed"),
-            OrderEvent::ReversalAsked(..) if self.shown => Some("it is reversed after its cards were shown"),
+            OrderEvent::ReversalAsked(..) if self.shown => Some("it is reversed after its cards were revealed"),
             OrderEvent::ReversalAsked(..) if !self.checked.is_empty() => Some("it is reversed after a check"),
-            OrderEvent::RefundAsked(..) if self.shown => Some("it is refunded after its cards were shown"),
+            OrderEvent::RefundAsked(..) if self.shown => Some("it is refunded after its cards were revealed"),
             _ => None,
         };
         match event {
@@ -45,7 +45,7 @@ impl Used {
         let given: i64 = self.refunds.values().map(|(amount, _)| amount.as_fen()).sum();
         let used = i64::try_from(self.checked.len()).unwrap_or(i64::MAX).saturating_mul(amount.as_fen() / pieces);
         let too_much = used > 0 && given.saturating_add(used) > amount.as_fen();
-        wrong.or_else(|| too_much.then_some("more of it is used and given back than was bought"))
+        wrong.or_else(|| too_much.then_some("more of it is used and refunded than was bought"))
     }
 }
 
@@ -56,7 +56,7 @@ pub(super) struct UsedStays {
 
 impl Property for UsedStays {
     fn name(&self) -> &'static str {
-        "what was used is not given back"
+        "used products are not refunded"
     }
 
     fn clause(&self) -> &'static str {

@@ -18,7 +18,7 @@ pub(super) struct Versions {
 
 impl Property for Versions {
     fn name(&self) -> &'static str {
-        "rules change at one place"
+        "the state version changes at one index"
     }
 
     fn clause(&self) -> &'static str {
@@ -31,7 +31,7 @@ impl Property for Versions {
         let mut wrong = Vec::new();
         let before = self.last.insert((*machine).to_owned(), (index, version));
         if let Some((at, before)) = before.filter(|(at, before)| *at <= index && *before > version) {
-            wrong.push(format!("{machine} decides entry {index} by version {version}, entry {at} by {before}"));
+            wrong.push(format!("{machine} applies entry {index} with version {version}, but entry {at} with {before}"));
         }
         if entry.batch.raises_to() == Some(version) {
             let first = *self.raised.entry((*province, version)).or_insert(index);
@@ -42,7 +42,7 @@ impl Property for Versions {
         } else if let Some(first) = self.raised.get(&(*province, version))
             && index < *first
         {
-            wrong.push(format!("{machine} decides entry {index} by version {version}, which comes with {first}"));
+            wrong.push(format!("{machine} applies entry {index} with version {version}, which starts at {first}"));
         }
         wrong
     }
@@ -66,7 +66,7 @@ pub(super) fn behind(country: &Country) -> Vec<String> {
                 continue;
             };
             behind.push(format!(
-                "{name} decides by version {version}, its program by {}",
+                "{name} is at version {version}, but its binary supports {}",
                 country.target_version(*province)
             ));
         }

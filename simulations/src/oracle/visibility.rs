@@ -19,7 +19,7 @@ fn is_for(scope: Scope, seller: ProvinceId, home: ProvinceId, location: Province
 
 impl Property for Visibility {
     fn name(&self) -> &'static str {
-        "goods are sold to whom they are for"
+        "products are sold within their scope"
     }
 
     fn clause(&self) -> &'static str {
@@ -43,7 +43,7 @@ impl Property for Visibility {
             };
             if !is_for(scope, seller, home, location) {
                 wrong.push(format!(
-                    "{province}: {scope:?} goods of {seller} were sold to a subscriber of {home} in {location}: {:?}",
+                    "{province}: a {scope:?} product of {seller} was sold to a subscriber of {home} in {location}: {:?}",
                     reply.outcome
                 ));
             }

@@ -166,7 +166,7 @@ impl ApiSession {
                     return Some(answer);
                 }
                 Ok(reply) => {
-                    self.country.tally().count(&format!("told to come again: {}", reply.status));
+                    self.country.tally().count(&format!("retried after status: {}", reply.status));
                     200
                 }
                 Err(NoReply::NotSent) => 50,
@@ -255,7 +255,7 @@ impl ApiSession {
         match result {
             Ending::Done => tally.count(&format!("done: {flow}")),
             Ending::Refused => tally.count(&format!("refused: {code}")),
-            Ending::Unknown => tally.count("outcomes nobody was told"),
+            Ending::Unknown => tally.count("requests with unknown outcome"),
         }
         let mut told = self.told.lock();
         if let Some(answer) = answer.filter(|answer| answer.is_done())

@@ -84,7 +84,7 @@ impl Living {
             shown_at: answer.text("shown_at"),
             cards: cards.unwrap_or_default(),
         };
-        self.session.country().tally().count("cards shown");
+        self.session.country().tally().count("cards revealed");
         self.session.note(|told| told.reveals.push(reveal));
     }
 

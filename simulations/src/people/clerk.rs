@@ -43,7 +43,7 @@ pub async fn first_batch(session: &ApiSession, goods: &Goods) -> Result<(), Stri
     let clerk = Clerk::of(session, goods);
     let cards = (0..CARDS_MAX).map(|place| clerk.card(0, place)).collect();
     let Some(answer) = clerk.load("B0", cards, &format!("{}-first", clerk.name)).await else {
-        return Err(format!("{}: no answer to its first batch while nothing is wrong", clerk.name));
+        return Err(format!("{}: no response to its first batch during setup", clerk.name));
     };
     let refused = !answer.is_done() && answer.text("code") != "not_yet";
     if refused { Err(format!("{}: {} {}", clerk.name, answer.status, answer.body)) } else { Ok(()) }
@@ -105,7 +105,7 @@ impl<'a> Clerk<'a> {
             let other = self.load(&batch, cards, &format!("{key}-other")).await;
             if let Some(other) = other.filter(|other| other.text("code") != "batch_mismatch") {
                 let (status, body) = (other.status, other.body);
-                self.contradiction(format!("{batch} was taken with other content: {status} {body}"));
+                self.contradiction(format!("{batch} was accepted with other content: {status} {body}"));
             }
         }
         self.count().await;

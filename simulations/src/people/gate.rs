@@ -47,7 +47,7 @@ impl Gate<'_> {
             Outcome::Refused(Refusal::TicketUsed(at)) => Verdict::Used(at),
             Outcome::Refused(Refusal::TicketVoid | Refusal::TicketNotFound) => Verdict::NoGood,
             ref other => {
-                let what = format!("gate {}: {} was answered {other:?}", self.key, self.ticket);
+                let what = format!("gate {}: {} returned {other:?}", self.key, self.ticket);
                 self.session.note(|told| told.contradictions.push(what));
                 return;
             }
@@ -89,9 +89,9 @@ impl Gate<'_> {
 impl Verdict {
     const fn word(self) -> &'static str {
         match self {
-            Self::Checked(_) => "tickets let through",
-            Self::Used(_) => "tickets told to be used",
-            Self::NoGood => "tickets told to be no good",
+            Self::Checked(_) => "tickets admitted",
+            Self::Used(_) => "tickets refused as used",
+            Self::NoGood => "tickets refused as invalid",
         }
     }
 }

@@ -40,7 +40,7 @@ pub(super) async fn send(session: &ApiSession, me: &Person, key: &str, random: &
     let Some(answer) = session.ask(&question).await else { return };
     let named = !answer.text("code").is_empty();
     if !(400..=422).contains(&answer.status) || !named {
-        let what = format!("a mistake was answered with {} {}: {question:?}", answer.status, answer.body);
+        let what = format!("a malformed request returned {} {}: {question:?}", answer.status, answer.body);
         session.note(|told| told.contradictions.push(what));
     }
 }

@@ -70,7 +70,7 @@ async fn must(
         body: Body::Json(body),
     };
     let answer = session.ask(&question).await;
-    let answer = answer.ok_or_else(|| format!("{province} {path}: no answer while nothing is wrong"))?;
+    let answer = answer.ok_or_else(|| format!("{province} {path}: no response during setup"))?;
     if answer.is_done() { Ok(answer) } else { Err(format!("{province} {path}: {} {}", answer.status, answer.body)) }
 }
 

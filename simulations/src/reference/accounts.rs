@@ -45,7 +45,7 @@ impl Reference {
             funding: None,
         }) = verb
         else {
-            unreachable!("the verb is chosen by its name")
+            unreachable!("the caller has matched the command")
         };
         let (msisdn, kind) = (*msisdn, *kind);
         self.check_at_home(msisdn)?;
@@ -161,7 +161,7 @@ impl Reference {
         if cash.is_positive() {
             let paid = Movement::of(-cash, PostingReason::PayOut(id), LedgerAccount::AgentCash);
             self.move_money(id, &paid);
-            let agent = agent.expect("nobody is paid without one").to_owned();
+            let agent = agent.expect("a payout has an agent").to_owned();
             self.record(None, JournalBody::PaidOutBy { account: id, agent });
         }
         if let Some(newest) = newest.filter(|_| rest.is_positive()) {

@@ -113,8 +113,8 @@ impl Reference {
             let all = self.bills_today(of);
             let without_password = self.bills_today(|payment, bill| of(payment, bill) && bill.password.is_none());
             let found = state.bill_use(*msisdn, kind, day_of(self.now));
-            same(out, format!("what bills of {msisdn} use"), &BillUse { all, without_password }, &found);
+            same(out, format!("the bill usage of {msisdn}"), &BillUse { all, without_password }, &found);
         }
-        same(out, "the rules for bills".to_owned(), &self.bills.policy, state.bill_policy());
+        same(out, "the bill policy".to_owned(), &self.bills.policy, state.bill_policy());
     }
 }

@@ -64,7 +64,12 @@ impl Reference {
             if let Some(bill) = sale.bill {
                 let kept = |order: &OrderId| state.order(*order).is_some();
                 let expected = self.bill_payer(sale.sp, bill.number).filter(kept);
-                same(out, format!("who has bill {}", bill.number), &expected, &state.bill_payer(sale.sp, bill.number));
+                same(
+                    out,
+                    format!("the payer of bill {}", bill.number),
+                    &expected,
+                    &state.bill_payer(sale.sp, bill.number),
+                );
             }
         }
     }

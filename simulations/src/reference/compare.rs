@@ -74,7 +74,7 @@ impl Reference {
         same(out, format!("{who}: language"), &person.language, &found.language);
         same(out, format!("{who}: password version"), &person.version, &credential.version);
         if person.verifier != credential.verifier {
-            out.push(format!("{who}: the password's verifier is another one"));
+            out.push(format!("{who}: the password verifier differs"));
         }
         // Failures of past days and expired locks are irrelevant.
         let wrong = person.wrong.iter().filter(|at| day_of(**at) == today).count();
@@ -247,7 +247,7 @@ impl Reference {
                 LedgerAccount::DueFrom(province) => format!("due_from:{province}"),
                 LedgerAccount::AgentCash => "agent_cash".to_owned(),
                 LedgerAccount::SettlementAccount => "settlement_account".to_owned(),
-                other => unreachable!("this model knows nothing of money outside, so {other} is not in it"),
+                other => unreachable!("the model has no external accounts, so it cannot have {other}"),
             };
             expected.insert(name, (turnover.debit, turnover.credit));
         }
@@ -260,10 +260,10 @@ impl Reference {
             let books = expected.remove(&line.name).unwrap_or_default();
             same(out, format!("debit and credit of {}", line.name), &books, &(line.debit, line.credit));
         }
-        out.extend(expected.keys().map(|name| format!("the books have no line {name}")));
+        out.extend(expected.keys().map(|name| format!("the trial balance has no line {name}")));
         let held: Money = self.wallets.values().map(super::wallet::Wallet::balance).sum();
         let owed = self.all_wallets.credit - self.all_wallets.debit;
-        same(out, "what all wallets hold, by their movements and by the books", &i128::from(held.as_fen()), &owed);
+        same(out, "the total of all wallets, by movements and by ledger", &i128::from(held.as_fen()), &owed);
     }
 }
 

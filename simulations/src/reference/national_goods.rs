@@ -54,7 +54,7 @@ impl Reference {
         if self.national.upto != state.national_goods_upto() || self.national_goods() != found {
             let (expected, upto) = (self.national_goods().len(), self.national.upto);
             out.push(format!(
-                "national goods: expected {expected} as of {upto}, found {} as of {}",
+                "national products: expected {expected} as of {upto}, found {} as of {}",
                 found.len(),
                 state.national_goods_upto()
             ));

@@ -51,7 +51,7 @@ impl Decision {
     /// Returns the order, payer and account of a debited payment.
     pub(super) fn of_whom(&self) -> (OrderId, Msisdn, AccountId) {
         let whom = (self.order, self.msisdn, self.account);
-        let (Some(order), Some(msisdn), Some(account)) = whom else { unreachable!("nothing was taken: {self:?}") };
+        let (Some(order), Some(msisdn), Some(account)) = whom else { unreachable!("nothing was debited: {self:?}") };
         (order, msisdn, account)
     }
 

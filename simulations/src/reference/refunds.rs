@@ -76,7 +76,7 @@ impl Reference {
 
     /// Credits a refund, regardless of the account's status. It does not restore the daily limit.
     pub(super) fn give_back(&mut self, id: PaymentId, refund: RefundId, amount: Money, against: LedgerAccount) {
-        let payment = self.payments.get_mut(&id).expect("what is given back was paid");
+        let payment = self.payments.get_mut(&id).expect("a refunded payment exists");
         payment.refunds.push((refund, amount));
         let (order, msisdn, account) = payment.of_whom();
         let back = Movement::of(amount, PostingReason::Refund(order, refund), against);

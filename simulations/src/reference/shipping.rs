@@ -112,7 +112,7 @@ impl Reference {
 
     pub(super) fn compare_shipments(&self, state: &State, out: &mut Vec<String>) {
         for (id, sale) in self.orders.iter().filter(|(id, _)| state.order(**id).is_some()) {
-            same(out, format!("the goods of {id}"), &sale.shipment().as_ref(), &state.shipment_of(*id));
+            same(out, format!("the shipment of {id}"), &sale.shipment().as_ref(), &state.shipment_of(*id));
         }
     }
 }

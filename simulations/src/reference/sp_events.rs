@@ -41,7 +41,7 @@ impl Reference {
     pub(super) fn compare_told(&self, state: &State, out: &mut Vec<String>) {
         for sp in self.sps.keys() {
             let expected = self.told.0.get(sp).copied().unwrap_or(0);
-            same(out, format!("what {sp} was told"), &expected, &state.last_sp_event(*sp));
+            same(out, format!("the number of events of {sp}"), &expected, &state.last_sp_event(*sp));
         }
     }
 }

@@ -105,7 +105,7 @@ pub fn tell(record: &Record, options: &ExplainOptions) -> String {
     let selection = Selection::of(record, options);
     if selection.matches_nothing(record, options) {
         let what = options.order.as_ref().or(options.who.as_ref());
-        put(&mut text, &format!("The record knows nothing of {}.\n", what.map_or("it", String::as_str)));
+        put(&mut text, &format!("The record does not mention {}.\n", what.map_or("it", String::as_str)));
         return text;
     }
     let (from_ms, to_ms) = window(record, options, &selection, &violations);
@@ -150,13 +150,17 @@ fn write_header(text: &mut String, record: &Record, options: &ExplainOptions) {
     };
     let verdict = coloured(&format!("{sign} {chinese} {english}"), colour, options.colour);
     put(text, &format!("{verdict}  {} seed {}\n", sanitized(&record.scenario), record.seed));
-    put(text, &format!("  again    {}\n", sanitized(&record.command)));
+    put(text, &format!("  rerun    {}\n", sanitized(&record.command)));
     put(text, &format!("  trace    {} over {} events\n", sanitized(&record.trace), record.events));
     let speed = numbers::times(record.virtual_ms, record.real_ms);
     put(text, &format!("  time     {} virtual, {speed} real time", numbers::length(record.virtual_ms)));
     put(
         text,
-        &format!("; people from {} s, healed {} s\n", numbers::clock(record.open_ms), numbers::clock(record.healed_ms)),
+        &format!(
+            "; workload from {} s, healed {} s\n",
+            numbers::clock(record.open_ms),
+            numbers::clock(record.healed_ms)
+        ),
     );
     let provinces = record.provinces.iter().map(|province| format!("{} {}", words::province(province), province.code));
     let provinces = provinces.collect::<Vec<_>>().join(", ");
@@ -249,14 +253,14 @@ fn entries(record: &Record, selection: &Selection<'_>, violations: &[&Violation]
         let lasts = if duration == 0 { String::new() } else { format!(", for {}", numbers::length(duration)) };
         add(fault.from_ms, Kind::FaultBegins, &fault.target, format!("{}{detail}{lasts}", fault.kind));
         if duration > 0 {
-            add(fault.to_ms, Kind::FaultEnds, &fault.target, format!("{} is over", fault.kind));
+            add(fault.to_ms, Kind::FaultEnds, &fault.target, format!("{} ended", fault.kind));
         }
     }
     let names = names(record);
     for leader in &record.leaders {
         let province = names.get(leader.province.as_str()).map_or(leader.province.as_str(), String::as_str);
         let what = if leader.machine.is_empty() {
-            "nobody leads".to_owned()
+            "no leader".to_owned()
         } else {
             format!("{} leads, term {}", leader.machine, leader.term)
         };
@@ -387,7 +391,7 @@ mod tests {
     fn explanation_has_verdict_and_events_in_order() {
         let text = explanation(&ExplainOptions::default());
         assert!(text.starts_with("✕ 违反 VIOLATED  nation seed 7\n"), "{text}");
-        assert!(text.contains("again    mpss-sim run --seed 7"));
+        assert!(text.contains("rerun    mpss-sim run --seed 7"));
         assert!(text.contains("✕ clearing nets to zero  (product §5, 6.3.3)"));
         assert!(text.contains("广东 Guangdong 44"));
         let times: Vec<u64> =
@@ -418,7 +422,7 @@ mod tests {
         );
         assert!(text.contains(" already:\n"), "{text}");
         let nothing = explanation(&ExplainOptions { order: Some("G0".into()), ..ExplainOptions::default() });
-        assert!(nothing.ends_with("The record knows nothing of G0.\n"));
+        assert!(nothing.ends_with("The record does not mention G0.\n"));
     }
 
     #[test]

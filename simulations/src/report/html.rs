@@ -246,7 +246,7 @@ fn tiles(record: &Record) -> Vec<Tile> {
             "leader changes",
             numbers::grouped(leader_changes(record)),
             longest.map_or_else(
-                || "nobody was missed".to_owned(),
+                || "no failover".to_owned(),
                 |longest| format!("longest {}", numbers::length(longest.took_ms)),
             ),
         ),
@@ -373,7 +373,7 @@ fn story_view<'a>(
     let times = || story.hops.iter().map(|hop| hop.at_ms).chain(story.steps.iter().map(|step| step.at_ms));
     let duration_ms = times().max().unwrap_or(0) - times().min().unwrap_or(0);
     let summary = format!(
-        "{} messages, {lost} lost; {} written down; {}",
+        "{} messages, {lost} lost; {} recorded; {}",
         story.hops.len(),
         story.steps.len(),
         numbers::length(duration_ms)

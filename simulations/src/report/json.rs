@@ -49,7 +49,7 @@ pub enum FileError {
         source: serde_json::Error,
     },
     /// The file has a different format version.
-    #[error("{path}: format {found}, but this program reads a {what} of format {known}")]
+    #[error("{path}: format {found}, but this binary reads a {what} of format {known}")]
     Format {
         /// Path of the file.
         path: PathBuf,
@@ -247,7 +247,7 @@ mod tests {
         record["format"] = 99.into();
         let message = read_error(&record.to_string());
         assert!(
-            message.contains("bad.json: format 99, but this program reads a record of a run of format 1"),
+            message.contains("bad.json: format 99, but this binary reads a record of a run of format 1"),
             "{message}"
         );
 

@@ -104,8 +104,7 @@ fn piece(fault: &FaultSpan) -> Piece {
 
 /// Draws one lane per kind of fault.
 pub(crate) fn faults(canvas: &mut Canvas, record: &Record, kinds: &Kinds) {
-    let more =
-        if record.faults.is_empty() { "none in this run" } else { "a lane for each kind; rest on one to read it" };
+    let more = if record.faults.is_empty() { "none in this run" } else { "one lane per kind; hover for details" };
     canvas.heading("故障", "Faults", more);
     canvas.y += 16;
     for (kind, colour, times) in kinds.all() {
@@ -126,7 +125,7 @@ pub(crate) fn faults(canvas: &mut Canvas, record: &Record, kinds: &Kinds) {
 /// Draws one lane per machine, grouped by province.
 pub(crate) fn provinces(canvas: &mut Canvas, record: &Record, kinds: &Kinds) {
     let machines = machines::machines(record);
-    canvas.heading("机器", "Machines", "thick and coloured: led · black: dark · ticks: what else struck it");
+    canvas.heading("机器", "Machines", "thick and coloured: leader · black: down · ticks: other faults");
     canvas.y += 16;
     for (index, province) in record.provinces.iter().enumerate() {
         heading_of(canvas, province);
@@ -168,7 +167,7 @@ fn lane(canvas: &mut Canvas, record: &Record, kinds: &Kinds, (index, name): (usi
     }
     let dark = machine.dark.iter().map(|span| {
         let (from_ms, to_ms) = (span.from_ms, span.to_ms);
-        let title = format!("{name} was dark {} – {} s", numbers::clock(from_ms), numbers::clock(to_ms));
+        let title = format!("{name} was down {} – {} s", numbers::clock(from_ms), numbers::clock(to_ms));
         Piece { from_ms, to_ms, title }
     });
     for cluster in clusters(dark.collect(), &time) {

@@ -64,7 +64,7 @@ fn run_page_has_all_sections() {
         [
             "时间线Timeline",
             "业务Flows",
-            "订单之路Ways of orders",
+            "订单之路Order traces",
             "故障 × 业务Coverage of faults and flows",
             "计数Counts",
             "事件Events"
@@ -79,7 +79,7 @@ fn run_page_has_all_sections() {
     let ended: u64 =
         touched.filter_map(|node| text_of(&node).lines().nth(1)?.split(' ').next()?.parse::<u64>().ok()).sum();
     assert_eq!(ended + sample::SETUP_REQUESTS, record.operations.len() as u64, "set-up requests are not drawn");
-    assert!(page.contains("without the 90 that set the scene"));
+    assert!(page.contains("without the 90 setup requests"));
     assert!(inside("done") > 40 && inside("refused") > 20 && inside("unknown") > 2 && inside("slowest") > 40);
     assert_eq!((count(&document, "story"), count(&document, "never")), (2, 3 + coverage_pairs_without(&document)));
 }
@@ -141,7 +141,7 @@ fn empty_record_renders_a_page() {
         let page = page_of("empty.html", &record);
         let document = parsed(&page);
         assert_eq!((count(&document, "plot"), count(&document, "story"), count(&document, "heat")), (1, 0, 0));
-        assert!(text_of(&document.root_element()).contains("Nobody asked for anything"));
+        assert!(text_of(&document.root_element()).contains("No requests"));
     }
 }
 
@@ -182,7 +182,7 @@ fn very_long_run_page_has_limited_size() {
     let document = parsed(&page);
     assert!(page.len() < 5_000_000, "{} bytes", page.len());
     // The page states what it omits.
-    assert!(page.contains("94000 lines are not shown here") && page.contains("76 more ways"));
+    assert!(page.contains("94000 lines are not shown here") && page.contains("76 more traces"));
     let touched = document.descendants().filter(|node| has_class(node, "touch"));
     let ended: u64 =
         touched.filter_map(|node| text_of(&node).lines().nth(1)?.split(' ').next()?.parse::<u64>().ok()).sum();

@@ -23,7 +23,7 @@ pub(crate) fn requests(canvas: &mut Canvas, record: &Record, kinds: &lanes::Kind
     begin_marks(canvas, record, kinds, high);
     throughput(canvas, buckets, bucket_ms, high);
     canvas.y = high + THROUGHPUT + GAP - 22;
-    canvas.heading("延迟", "Latency", "milliseconds until the answer, or until the asker gave up; logarithmic");
+    canvas.heading("延迟", "Latency", "milliseconds until the response or the client's timeout; logarithmic");
     let low = canvas.y + 6;
     shade(canvas, &record.faults, Area { x: 0, y: low, width: canvas.time.width, height: LATENCY });
     latency(canvas, buckets, bucket_ms, low);

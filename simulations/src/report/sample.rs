@@ -284,7 +284,7 @@ pub(crate) fn run(seed: u64) -> Record {
             what: format!("{} {} begins, {}", fault.kind, fault.target, fault.detail),
         });
     }
-    lines.push(Line { at_ms: 45_000, what: "all faults are over".into() });
+    lines.push(Line { at_ms: 45_000, what: "all faults are healed".into() });
     lines.push(Line { at_ms: 58_900, what: "nothing is under way any more: 全部完成".into() });
     lines.sort_by_key(|line| line.at_ms);
     let counts = [
@@ -299,9 +299,9 @@ pub(crate) fn run(seed: u64) -> Record {
     ];
     let seen = [
         ("leader died with unsynced tail", 3),
-        ("request came twice and had one answer", 7),
-        ("reversal came before its payment", 1),
-        ("torn tail put a log in doubt", 2),
+        ("duplicate request replayed", 7),
+        ("reversal arrived before its payment", 1),
+        ("torn tail marked a log as suspect", 2),
         ("ported number refused", 0),
     ];
     let map = |pairs: &[(&str, u64)]| -> BTreeMap<String, u64> {

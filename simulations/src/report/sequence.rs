@@ -281,7 +281,7 @@ impl Drawing<'_> {
             let class = if party.province.is_some() { "onparty middle" } else { "t strong middle" };
             drawing.text_with_title(class, (self.x(index), 40), &truncated(name, self.column - 18), &party.name);
         }
-        drawing.finish("head", (self.width + MARGIN, HEAD), "who takes part")
+        drawing.finish("head", (self.width + MARGIN, HEAD), "participants")
     }
 
     fn body(&self, rows: &[Row<'_>], brackets: &[Bracket], order: &str) -> String {
@@ -317,7 +317,7 @@ impl Drawing<'_> {
             drawing.text("t", (x + 6, middle + 13), &format!("until {}", numbers::clock(bracket.until_ms)));
         }
         let size = (self.width + MARGIN, self.height);
-        drawing.finish("body", size, &format!("the way of order {order}"))
+        drawing.finish("body", size, &format!("the trace of order {order}"))
     }
 
     /// Draws the machine's status on its lifeline.
@@ -338,7 +338,7 @@ impl Drawing<'_> {
             if !now.is_empty() {
                 let bar_width = if now == "dark" { 9 } else { 5 };
                 let area = Area { x: self.x(index) - bar_width / 2, y: begun, width: bar_width, height: end - begun };
-                let what = if now == "dark" { "was dark" } else { "led" };
+                let what = if now == "dark" { "was down" } else { "led" };
                 drawing.area_below(&now, area, &format!("{} {what}", party.name));
             }
             begun = end;
@@ -355,7 +355,7 @@ impl Drawing<'_> {
             Some(0) => {}
             Some(duration_ms) => {
                 label.push_str(&format!(" · {}", numbers::length(duration_ms)));
-                title.push_str(&format!("\nwas {} on its way", numbers::length(duration_ms)));
+                title.push_str(&format!("\n{} in transit", numbers::length(duration_ms)));
             }
             None => {
                 label.push_str(" · 丢失 lost");

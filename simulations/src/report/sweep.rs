@@ -116,7 +116,7 @@ impl SweepSummary {
         let violations = record.violations.iter().map(|violation| (violation.property.clone(), violation.what.clone()));
         let mut violations: Vec<(String, String)> = violations.collect();
         if violations.is_empty() && record.verdict != Verdict::Passed {
-            violations.push((String::new(), "the run itself went wrong, which is no pass".to_owned()));
+            violations.push((String::new(), "the run itself failed".to_owned()));
         }
         self.violations.extend(violations.into_iter().map(|(property, what)| SeedViolation {
             seed: record.seed,

@@ -108,7 +108,7 @@ pub(crate) fn timeline(record: &Record) -> Timeline {
     canvas.plot.line("crossline", (0, 30), (0, height - 26));
     canvas.plot.close();
     Timeline {
-        gutter: canvas.gutter.finish("gutter", (GUTTER, height), "names of what stands at the right"),
+        gutter: canvas.gutter.finish("gutter", (GUTTER, height), "row labels"),
         plot: canvas.plot.finish("plot", (PLOT + MARGIN, height), "requests, latency, faults and machines over time"),
         before_open: record.operations.len() - drawn.len(),
         bucket: if bucket_ms == 1_000 { "1 s".to_owned() } else { numbers::length(bucket_ms) },
@@ -118,7 +118,7 @@ pub(crate) fn timeline(record: &Record) -> Timeline {
 /// Labels the start of the workload and the end of the faults, and returns their x coordinates.
 fn moments(canvas: &mut Canvas, record: &Record) -> Vec<i64> {
     let mut lines = Vec::new();
-    let named = [("开始 people begin", record.open_ms), ("痊愈 healed", record.healed_ms)];
+    let named = [("开始 workload starts", record.open_ms), ("痊愈 healed", record.healed_ms)];
     for (row, (name, at)) in (0_i64..).zip(named) {
         if at == 0 || at > canvas.time.until_ms {
             continue;

@@ -68,126 +68,125 @@ macro_rules! kinds {
 }
 
 kinds! {
-    /// A process ends in the middle of whatever it does; bytes that were not synced are lost, kept or
-    /// torn (strength: bytes kept of a torn write, at most). It lasts until the process starts again.
+    /// A process crashes and is restarted when the fault ends. Unsynced bytes are lost, kept or torn (strength: maximum
+    /// bytes kept of a torn write).
     Crash "crash" Machine every 4_500 lasts 200..8_000 strength 0..4_096;
-    /// A process is stopped in good order and started again.
+    /// A process shuts down cleanly and restarts.
     Restart "restart" Machine every 20_000 lasts 100..3_000 strength 0..0;
     /// All processes of a province crash at once.
     Blackout "blackout" Province every 45_000 lasts 500..3_000 strength 0..4_096;
-    /// A process stands still, as one that was stopped by a signal does, and goes on.
+    /// A process is paused, as by SIGSTOP, and resumed.
     Pause "pause" Machine every 14_000 lasts 300..9_000 strength 0..0;
-    /// Everything to and from a machine takes longer (strength: milliseconds).
+    /// All messages to and from a machine are delayed (strength: ms).
     SlowNode "slow_node" Machine every 25_000 lasts 1_000..10_000 strength 20..300;
-    /// Every sync of a machine's disk takes longer (strength: milliseconds).
+    /// Every sync of a machine's disk is slower (strength: ms).
     SlowDisk "slow_disk" Machine every 22_000 lasts 1_000..10_000 strength 5..80;
-    /// A machine's disk stands still (strength: milliseconds for each sync).
+    /// A machine's disk stalls (strength: ms per sync).
     StalledSync "stalled_sync" Machine every 25_000 lasts 500..2_000 strength 500..4_000;
-    /// A machine's disk is full (strength: bytes that are left).
+    /// A machine's disk fills up (strength: free bytes).
     FullDisk "full_disk" Machine every 45_000 lasts 1_000..10_000 strength 0..60_000;
     /// A sync fails (strength: syncs that still succeed).
     SyncError "sync_error" Machine every 40_000 lasts 0..0 strength 0..20;
-    /// A process crashes, and a bit of its log is another one when it starts again.
+    /// A process crashes, and one bit of its log is flipped.
     BitFlipLog "bit_flip_log" Machine every 45_000 lasts 300..2_000 strength 0..0;
-    /// A process crashes, and a bit of its snapshot is another one when it starts again.
+    /// A process crashes, and one bit of its snapshot is flipped.
     BitFlipSnapshot "bit_flip_snapshot" Machine every 70_000 lasts 300..2_000 strength 0..0;
-    /// A machine's wall clock is wrong (strength: by how many milliseconds at most, either way).
+    /// A machine's wall clock is skewed (strength: maximum ms, in either direction).
     ClockJump "clock_jump" Machine every 18_000 lasts 1_000..20_000 strength 50..5_000;
-    /// A machine's wall clock is wrong by hours or days (strength: seconds, either way). In each province it is always the same
-    /// machine's: two wrong clocks of three can not be told from right ones.
+    /// A machine's wall clock is off by hours or days (strength: seconds, in either direction). It is always the same
+    /// machine of a province, because two wrong clocks out of three cannot be detected.
     WrongClock "wrong_clock" Machine every 60_000 lasts 5_000..40_000 strength 3_600..8_640_000;
-    /// A machine comes back with its disk as it was a while before.
+    /// A machine restarts from an older copy of its disk.
     OlderDisk "older_disk" Machine every 90_000 lasts 1_000..15_000 strength 0..0;
-    /// A machine's disk is copied and started a second time on another machine, until one of the two ends.
+    /// A second machine starts from a clone of a machine's disk, until one of the two halts.
     SecondCopy "second_copy" Machine every 90_000 lasts 0..5_000 strength 0..0;
-    /// A machine is lost with its disk; another one takes its place under a new number.
+    /// A machine is lost with its disk, and replaced by one with a new replica id.
     MachineReplaced "machine_replaced" Machine every 70_000 lasts 500..4_000 strength 0..0;
     /// All machines of a province are replaced, one after the other.
     ProvinceReplaced "province_replaced" Province every 240_000 lasts 200..1_000 strength 0..0;
-    /// Nothing from one machine reaches another.
+    /// All messages from one machine to another are dropped.
     Cut "cut" Link every 6_000 lasts 300..10_000 strength 0..0;
-    /// Nothing reaches a machine, nothing leaves it, or both (strength: 0 both, 1 in, 2 out).
+    /// All messages to or from a machine are dropped (strength: 0 both directions, 1 inbound, 2 outbound).
     Isolation "isolation" Machine every 18_000 lasts 500..10_000 strength 0..2;
-    /// A province's leader hears no other replica, and all of them hear it.
+    /// A province's leader can send to its replicas but receives nothing from them.
     DeafLeader "deaf_leader" Province every 60_000 lasts 8_000..25_000 strength 0..0;
     /// A province is cut off from all others.
     ProvinceCut "province_cut" Province every 25_000 lasts 1_000..15_000 strength 0..0;
-    /// Messages get lost (strength: parts of a million).
+    /// Messages are lost (strength: per million).
     Loss "loss" Network every 14_000 lasts 1_000..12_000 strength 1_000..80_000;
-    /// Messages take longer (strength: milliseconds at most).
+    /// Messages are delayed (strength: maximum ms).
     Delay "delay" Network every 14_000 lasts 1_000..12_000 strength 5..150;
-    /// Messages arrive twice (strength: parts of a million).
+    /// Messages are duplicated (strength: per million).
     Duplication "duplication" Network every 16_000 lasts 1_000..12_000 strength 10_000..150_000;
-    /// Messages overtake each other (strength: parts of a million).
+    /// Messages are reordered (strength: per million).
     Reordering "reordering" Network every 16_000 lasts 1_000..12_000 strength 10_000..200_000;
-    /// A bit of a message between replicas turns on its way (strength: parts of a million).
+    /// One bit of a message between replicas is flipped (strength: per million).
     TurnedBits "turned_bits" Network every 25_000 lasts 1_000..12_000 strength 1_000..50_000;
-    /// Requests to SPs, and their answers, get lost (strength: parts of a million).
+    /// Webhooks to SPs and their responses are lost (strength: per million).
     SpLoses "sp_loses" Nation every 22_000 lasts 1_000..8_000 strength 50_000..500_000;
-    /// SPs answer late (strength: milliseconds).
+    /// SPs respond late (strength: ms).
     SpLate "sp_late" Nation every 25_000 lasts 1_000..8_000 strength 500..4_500;
-    /// SPs work on each order for a while, one after the other in each request (strength: milliseconds).
+    /// SPs process the orders of a webhook slowly, one at a time (strength: ms per order).
     SpBusy "sp_busy" Nation every 30_000 lasts 2_000..10_000 strength 10..100;
-    /// SPs are told twice what they were told once (strength: parts of a million).
+    /// Webhooks to SPs are duplicated (strength: per million).
     SpTwice "sp_twice" Nation every 25_000 lasts 1_000..10_000 strength 100_000..600_000;
-    /// SPs turn requests away with an error (strength: parts of a million).
+    /// SPs respond with an error (strength: per million).
     SpRefuses "sp_refuses" Nation every 30_000 lasts 1_000..8_000 strength 100_000..800_000;
-    /// Texts to the SMS centre, and its answers, get lost (strength: parts of a million).
+    /// Submissions to the SMSC and its responses are lost (strength: per million).
     SmscLoses "smsc_loses" Nation every 22_000 lasts 1_000..8_000 strength 50_000..500_000;
-    /// The SMS centre answers late (strength: milliseconds).
+    /// The SMSC responds late (strength: ms).
     SmscLate "smsc_late" Nation every 25_000 lasts 1_000..8_000 strength 500..4_500;
-    /// The SMS centre takes texts twice (strength: parts of a million).
+    /// The SMSC duplicates HTTP submissions and SMPP delivery receipts (strength: per million).
     SmscTwice "smsc_twice" Nation every 25_000 lasts 1_000..10_000 strength 100_000..600_000;
-    /// The SMS centre turns texts away (strength: parts of a million).
+    /// The SMSC responds that it is busy (strength: per million).
     SmscRefuses "smsc_refuses" Nation every 30_000 lasts 1_000..8_000 strength 100_000..900_000;
-    /// Calls to the ISMP, and its answers, get lost (strength: parts of a million).
+    /// Requests to the ISMP and its responses are lost (strength: per million).
     IsmpLoses "ismp_loses" Nation every 18_000 lasts 1_000..8_000 strength 50_000..500_000;
-    /// The ISMP answers late (strength: milliseconds).
+    /// The ISMP responds late (strength: ms).
     IsmpLate "ismp_late" Nation every 22_000 lasts 1_000..8_000 strength 500..4_500;
-    /// The ISMP works on a call twice (strength: parts of a million).
+    /// The ISMP processes a request twice (strength: per million).
     IsmpTwice "ismp_twice" Nation every 25_000 lasts 1_000..10_000 strength 100_000..600_000;
-    /// The ISMP refuses (strength: parts of a million).
+    /// The ISMP declines requests (strength: per million).
     IsmpRefuses "ismp_refuses" Nation every 30_000 lasts 1_000..8_000 strength 100_000..800_000;
-    /// Messages to the bank, and its answers, get lost (strength: parts of a million).
+    /// Requests to the bank and its responses are lost (strength: per million).
     BankLoses "bank_loses" Nation every 18_000 lasts 1_000..8_000 strength 50_000..500_000;
-    /// The bank answers late, also too late (strength: milliseconds).
+    /// The bank responds late, even after the timeout (strength: ms).
     BankLate "bank_late" Nation every 18_000 lasts 1_000..8_000 strength 500..40_000;
-    /// The bank answers twice (strength: parts of a million).
+    /// The bank responds twice (strength: per million).
     BankTwice "bank_twice" Nation every 25_000 lasts 1_000..10_000 strength 100_000..600_000;
-    /// The bank refuses (strength: parts of a million).
+    /// The bank declines requests (strength: per million).
     BankRefuses "bank_refuses" Nation every 30_000 lasts 1_000..8_000 strength 100_000..800_000;
-    /// A newer number plan comes into force, province by province; some numbers change their home.
+    /// A new number plan is installed province by province; some numbers change their home province.
     NewPlan "new_plan" Nation every 40_000 lasts 500..8_000 strength 0..0;
-    /// A subscriber carries the number to another operator, and comes back.
+    /// A subscriber ports the number to another operator, and back.
     PortedNumber "ported_number" Province every 25_000 lasts 2_000..12_000 strength 0..0;
-    /// The machines of a province, whose program decides by the oldest rules alone until then, get one
-    /// by one the program that decides by the newest.
+    /// The machines of a province are upgraded one by one to a binary with a newer state version.
     RollingUpgrade "rolling_upgrade" Province every 30_000 lasts 200..6_000 strength 0..0;
-    /// A leader hands leadership over.
+    /// A leader transfers its leadership.
     LeadershipHandedOver "leadership_handed_over" Province every 16_000 lasts 0..0 strength 0..0;
-    /// Calls to the recharge platform, and its answers, get lost (strength: parts of a million).
+    /// Requests to the recharge platform and its responses are lost (strength: per million).
     RechargeLoses "recharge_loses" Nation every 18_000 lasts 1_000..8_000 strength 50_000..500_000;
-    /// The recharge platform answers late (strength: milliseconds).
+    /// The recharge platform responds late (strength: ms).
     RechargeLate "recharge_late" Nation every 22_000 lasts 1_000..8_000 strength 500..8_000;
-    /// The recharge platform works on a call twice (strength: parts of a million).
+    /// The recharge platform processes a request twice (strength: per million).
     RechargeTwice "recharge_twice" Nation every 25_000 lasts 1_000..10_000 strength 100_000..600_000;
-    /// The recharge platform refuses (strength: parts of a million).
+    /// The recharge platform declines requests (strength: per million).
     RechargeRefuses "recharge_refuses" Nation every 30_000 lasts 1_000..8_000 strength 100_000..800_000;
-    /// Calls and notices to the UPP, and its answers, get lost (strength: parts of a million).
+    /// Requests to the UPP and its responses are lost (strength: per million).
     UppLoses "upp_loses" Nation every 18_000 lasts 1_000..8_000 strength 50_000..500_000;
-    /// The UPP answers late (strength: milliseconds).
+    /// The UPP responds late (strength: ms).
     UppLate "upp_late" Nation every 22_000 lasts 1_000..8_000 strength 500..8_000;
-    /// The UPP works on a call twice (strength: parts of a million).
+    /// The UPP processes a request twice (strength: per million).
     UppTwice "upp_twice" Nation every 25_000 lasts 1_000..10_000 strength 100_000..600_000;
-    /// The UPP refuses (strength: parts of a million).
+    /// The UPP declines requests (strength: per million).
     UppRefuses "upp_refuses" Nation every 30_000 lasts 1_000..8_000 strength 100_000..800_000;
-    /// A province's leader crashes as soon as it has a file to match or a day to close (strength: milliseconds that it may still
-    /// work, at most). Only where a rule names it.
+    /// A province's leader crashes while it matches a file or closes a day (strength: maximum ms after the work
+    /// starts). Needs a rule.
     CrashAtWork "crash_at_work" Province every 10_000 lasts 500..3_000 strength 0..300;
-    /// A province sends transfers, refunds and questions in the name of another one. Only where a rule names it.
+    /// A province sends transfers, refunds and queries in another province's name. Needs a rule.
     LyingProvince "lying_province" Province every 5_000 lasts 0..0 strength 0..0;
-    /// A thief has the certificate of a machine, and of one that has left its group, and sends all replicas made-up
-    /// commands under any number. Only where a rule names it.
+    /// An attacker with the certificates of a current and a former replica sends forged commands to all replicas. Needs
+    /// a rule.
     StolenCertificate "stolen_certificate" Machine every 5_000 lasts 0..0 strength 0..0;
 }
 

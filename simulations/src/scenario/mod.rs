@@ -223,7 +223,7 @@ impl Default for Scenario {
     fn default() -> Self {
         Self {
             name: "everything".to_owned(),
-            about: "three provinces and the national platform, every kind of fault at its usual rate".to_owned(),
+            about: "three provinces and the national platform, every kind of fault at its default rate".to_owned(),
             seed: None,
             topology: Topology::default(),
             calendar: Days::default(),
@@ -311,7 +311,7 @@ impl Scenario {
             let key = format!("topology.provinces[{index}]");
             let province = code.parse::<ProvinceId>().map_err(|error| invalid(&key, error.to_string()))?;
             if province.is_national() {
-                return Err(invalid(key, "the national platform is always there"));
+                return Err(invalid(key, "the national platform is always included; remove it"));
             }
             if !seen.insert(province) {
                 return Err(invalid(key, format!("{province} is there twice")));
@@ -324,7 +324,7 @@ impl Scenario {
             let key = format!("topology.upp_accounts[{index}]");
             let province = code.parse::<ProvinceId>().map_err(|error| invalid(&key, error.to_string()))?;
             if province.is_national() {
-                return Err(invalid(key, "nobody lives at the national platform"));
+                return Err(invalid(key, "the national platform has no subscribers"));
             }
         }
         if !matches!(self.topology.hot_ms, 0 | 1_000..=86_400_000) {
@@ -353,11 +353,11 @@ impl Workload {
         range("workload.pause_ms", self.pause_ms, 1)?;
         for (key, ppm) in [("workload.twice_ppm", self.twice_ppm), ("workload.hot_sp_ppm", self.hot_sp_ppm)] {
             if ppm > 1_000_000 {
-                return Err(invalid(key, "at most 1000000, which is always"));
+                return Err(invalid(key, "at most 1000000"));
             }
         }
         if self.habits.total() == 0 {
-            return Err(invalid("workload.habits", "people must do something"));
+            return Err(invalid("workload.habits", "at least one weight must be positive"));
         }
         Ok(())
     }
@@ -375,7 +375,7 @@ impl Faults {
         for (index, rule) in self.rules.iter().enumerate() {
             let key = |name: &str| format!("faults.rule[{index}].{name}");
             if rule.every_ms.is_none() && rule.at_ms.is_empty() {
-                return Err(invalid(key("every_ms"), "a rule says every_ms, at_ms or both"));
+                return Err(invalid(key("every_ms"), "a rule needs every_ms, at_ms or both"));
             }
             if rule.every_ms == Some(0) {
                 return Err(invalid(key("every_ms"), "at least 1"));

@@ -103,6 +103,6 @@ impl Target {
             Reach::Network => matches!(self, Self::All | Self::Machine(..) | Self::Leader(_)),
             Reach::Nation => matches!(self, Self::All),
         };
-        if fits { Ok(()) } else { Err(format!("{self} cannot be struck by this kind: it strikes {reach:?}")) }
+        if fits { Ok(()) } else { Err(format!("{self} is not a valid target; this kind needs a {reach:?}")) }
     }
 }

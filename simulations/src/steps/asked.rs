@@ -49,7 +49,7 @@ impl Cast {
         };
         if told != *expected {
             let detail = answer.as_ref().map(|answer| answer.text("detail")).unwrap_or_default();
-            return Err(format!("expected {expected}, came {told} {detail}").trim_end().to_owned());
+            return Err(format!("expected {expected}, found {told} {detail}").trim_end().to_owned());
         }
         if let Some(answer) = answer.filter(|answer| answer.is_done()) {
             self.remember(words, &answer.body);
@@ -177,7 +177,7 @@ impl Cast {
         if let Some(known) = self.subscribers.get(name) {
             return Ok(known.clone());
         }
-        let home = home.ok_or_else(|| format!("where does {name} live? open {name} in=44"))?;
+        let home = home.ok_or_else(|| format!("{name} needs a province: open {name} in=44"))?;
         let msisdn = self.free_number(home)?;
         let subscriber = Subscriber { msisdn: msisdn.to_string(), home, account: String::new() };
         self.subscribers.insert(name.to_owned(), subscriber.clone());

@@ -35,12 +35,12 @@ impl Cast {
 
     /// The subscriber of this name.
     pub(super) fn subscriber(&self, name: &str) -> Result<&Subscriber, String> {
-        self.subscribers.get(name).ok_or_else(|| format!("nobody is called {name}: open {name} in=44"))
+        self.subscribers.get(name).ok_or_else(|| format!("unknown subscriber {name}: open {name} in=44"))
     }
 
     /// Returns the id with this name, and its province.
     pub(super) fn id(&self, name: &str) -> Result<(String, ProvinceId), String> {
-        let id = self.ids.get(name).ok_or_else(|| format!("nothing is called {name}"))?;
+        let id = self.ids.get(name).ok_or_else(|| format!("unknown name {name}"))?;
         let province = id.split('-').nth(1).and_then(|code| code.parse().ok());
         Ok((id.clone(), province.unwrap_or(ProvinceId::NATIONAL)))
     }

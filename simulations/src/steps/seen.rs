@@ -55,7 +55,7 @@ impl Cast {
         };
         let (who, key) = (name.to_owned(), String::new());
         let question = Question { who, flow: "look", province, method: "GET", path, key, body: Body::Nothing };
-        let answer = self.session.ask(&question).await.ok_or("there is no answer")?;
+        let answer = self.session.ask(&question).await.ok_or("no response")?;
         for (key, expected) in &words.values {
             let field = FIELDS.iter().find_map(|(known, field)| (known == key).then_some(*field)).unwrap_or(key);
             let seen = answer.text(field);
@@ -69,6 +69,6 @@ impl Cast {
     fn was_told(&self, name: &str, words: &str) -> Result<(), String> {
         let texts = self.session.country().smsc().model.texts_to(&self.subscriber(name)?.msisdn);
         let is_there = texts.iter().any(|text| text.contains(words));
-        if is_there { Ok(()) } else { Err(format!("{name} was told: {texts:#?}")) }
+        if is_there { Ok(()) } else { Err(format!("{name} received: {texts:#?}")) }
     }
 }

@@ -131,7 +131,7 @@ impl<'a> Expected<'a> {
             Some("unknown") => Ok(Self::Unknown),
             Some(text) => match text.strip_prefix("refused ") {
                 Some(code) => Ok(Self::Refused(code.trim())),
-                None => Err(format!("-> {text}: it is ok, unknown, or refused with a code")),
+                None => Err(format!("-> {text}: expected ok, unknown, or refused with a code")),
             },
         }
     }
@@ -141,7 +141,7 @@ impl<'a> Expected<'a> {
 pub(super) fn duration_ms(text: &str) -> Result<u64, String> {
     let units = [("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000)];
     let found = units.iter().find_map(|(unit, ms)| Some(text.strip_suffix(unit)?.parse::<u64>().ok()? * ms));
-    found.ok_or_else(|| format!("{text} is no time like 12s or 5m"))
+    found.ok_or_else(|| format!("{text} is not a duration such as 12s or 5m"))
 }
 
 /// Splits at spaces outside double quotes.
@@ -165,8 +165,8 @@ mod tests {
             ("order o1 buyer=alice", "order needs product="),
             ("order o1 buyer=alice product=tea color=red", "order has no color="),
             ("top-up alice bob amount=1.00", "takes 1 names, not 2"),
-            ("at noon", "noon is no time"),
-            ("account alice balance=1.00 within=soon", "soon is no time"),
+            ("at noon", "noon is not a duration"),
+            ("account alice balance=1.00 within=soon", "soon is not a duration"),
         ] {
             let told = Words::parse(line).expect_err(line);
             assert!(told.contains(why), "{line}: {told}");

@@ -100,7 +100,7 @@ const MUST_BE_SEEN: &[&str] = &[
     "batch_mismatch",
     "not_from_vault",
     "out_of_stock",
-    "cards shown",
+    "cards revealed",
     "not_the_buyer",
     "card_shown",
     "whole_pieces_only",

@@ -179,7 +179,7 @@ impl Province {
             Outcome::Award(_) => "award",
             Outcome::Pool { .. } => "pool",
             Outcome::CardsLoaded(_) => "cards loaded",
-            Outcome::CardsShown(_) => "cards shown",
+            Outcome::CardsShown(_) => "cards revealed",
             Outcome::TicketChecked(..) => "ticket checked",
             Outcome::TopUpTaken(_) => "top-up taken",
             Outcome::BindingRequest(_) => "wish",

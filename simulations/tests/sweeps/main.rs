@@ -94,11 +94,11 @@ fn cards_and_tickets_are_covered_and_violate_no_property() {
     assert_model_compared(&report, 100);
     // The properties are vacuous unless these events occur.
     for happened in [
-        "cards shown",
+        "cards revealed",
         "cards sold out",
-        "tickets let through",
-        "tickets told to be used",
-        "tickets told to be no good",
+        "tickets admitted",
+        "tickets refused as used",
+        "tickets refused as invalid",
         "out_of_stock",
         "card_shown",
         "not_the_buyer",
@@ -118,7 +118,7 @@ fn accounting_is_covered_and_closes_every_day() {
     assert_eq!(count(&report, "days certified"), 2 * 4 * 2, "{report}");
     for happened in [
         "CDR files compared",
-        "errors planted in files",
+        "errors injected into files",
         "adjustments posted",
         "settlements approved",
         "crash_at_work",

@@ -41,7 +41,7 @@ impl CdrFiles {
             JournalBody::Charged(cdr) => {
                 self.records.push((record.at.business_day(), (**cdr).clone()));
                 let due = self.records.len() as u64;
-                (cdr.number != due).then(|| format!("record {due} has the number {}", cdr.number))
+                (cdr.number != due).then(|| format!("expected record number {due}, found {}", cdr.number))
             }
             JournalBody::CdrFileClosed(file) => {
                 let places = self.files.last().map_or(0, |(_, places)| places.end)..self.records.len();
@@ -49,7 +49,7 @@ impl CdrFiles {
                 let is_one_day = self.records[places.clone()].iter().all(|(day, _)| *day == file.day);
                 self.files.push((file.day, places));
                 ((file.number, file.first, file.records) != due || !is_one_day).then(|| {
-                    format!("number, first record and count of the next file are {due:?}, all of one day: {file:?}")
+                    format!("expected a file of one day with number, first record and count {due:?}: {file:?}")
                 })
             }
             _ => None,
@@ -78,7 +78,7 @@ impl CdrFiles {
             for (place, (name, text)) in names.iter().zip(&texts).enumerate() {
                 wrong.extend(self.read(place, text).map(|what| format!("{machine}: {name} {what}")));
                 if *text != others[place] {
-                    wrong.push(format!("{machine}: {name} has other bytes than on {other}"));
+                    wrong.push(format!("{machine}: {name} differs from the file on {other}"));
                 }
             }
         }
@@ -111,7 +111,7 @@ impl CdrFiles {
         [header].into_iter().chain(lines).chain([trailer]).zip(text.lines()).find_map(|((wanted, expected), line)| {
             let fields: Vec<&str> = line.split('|').collect();
             let found: Vec<&str> = wanted.iter().filter_map(|place| fields.get(*place).copied()).collect();
-            (found.join(" ") != expected).then(|| format!("says {line} where {expected} is due"))
+            (found.join(" ") != expected).then(|| format!("contains {line}, expected {expected}"))
         })
     }
 }

@@ -77,7 +77,7 @@ impl Charges {
                         let LedgerAccount::Wallet(id) = account else { continue };
                         match kind_of_posting(reason, *debit).zip(entry.state.account(*id)) {
                             Some((kind, account)) => charges.expected((kind, account.msisdn, debit.abs(), None)),
-                            None => wrong.push(format!("no type of record says why {reason:?} moves {id} by {debit}")),
+                            None => wrong.push(format!("no record type for {reason:?}, which moves {id} by {debit}")),
                         }
                     }
                 }
@@ -111,7 +111,7 @@ impl Charges {
 
 impl Property for Charges {
     fn name(&self) -> &'static str {
-        "a charge has one record"
+        "each charge has one CDR"
     }
 
     fn clause(&self) -> &'static str {
@@ -128,7 +128,7 @@ impl Property for Charges {
             if let JournalBody::Charged(cdr) = &record.body
                 && !self.is_first_of_its_event(cdr)
             {
-                wrong.push(format!("its event has a record already: {cdr:?}"));
+                wrong.push(format!("duplicate record of an event: {cdr:?}"));
             }
         }
         in_entry(province, entry, wrong)

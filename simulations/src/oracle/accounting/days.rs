@@ -46,7 +46,7 @@ impl Diary {
                 let due = (self.open, index - 1, (self.records.1 + 1, self.records.0));
                 (self.open, self.records.1) = (self.open.next(), self.records.0);
                 return ((cut.day, cut.entries.1, cut.cdrs) != due || cut.day >= today)
-                    .then(|| format!("day, last entry and records of the next cut are {due:?}, on {today}: {cut:?}"));
+                    .then(|| format!("expected a cut with day, last entry and records {due:?}, on {today}: {cut:?}"));
             }
             JournalBody::CdrFileClosed(file) if file.reason == EndReason::DayCut && file.day == self.open => {
                 return None;
@@ -54,7 +54,7 @@ impl Diary {
             JournalBody::DayCertified(day, _) => {
                 let due = std::mem::replace(&mut self.uncertified, day.next());
                 if *day != due || *day >= self.open {
-                    return Some(format!("{day} is certified; the next is {due}, once it is cut"));
+                    return Some(format!("{day} is certified, but the next day to certify after its cut is {due}"));
                 }
             }
             JournalBody::Charged(_) => self.records.0 += 1,
@@ -89,7 +89,7 @@ impl Property for Days {
         let mut wrong: Vec<String> =
             entry.journal.iter().filter_map(|record| diary.follow(entry.index, record)).collect();
         if diary.open != today {
-            wrong.push(format!("it is of {today}, and leaves {} open", diary.open));
+            wrong.push(format!("the entry is dated {today} and leaves {} open", diary.open));
         }
         for record in entry.journal {
             match &record.body {
@@ -131,9 +131,9 @@ impl Property for Days {
                 *left.entry(*peer).or_default() += owed;
             }
             let left = left.into_iter().filter(|(_, owed)| *owed != 0);
-            wrong.extend(
-                left.map(|(peer, owed)| format!("{province}: positions leave {owed} fen of the lines with {peer}")),
-            );
+            wrong.extend(left.map(|(peer, owed)| {
+                format!("{province}: positions leave {owed} fen of the clearing entries with {peer}")
+            }));
         }
         wrong
     }

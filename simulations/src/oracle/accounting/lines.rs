@@ -76,7 +76,7 @@ impl Lines {
         *last += 1;
         let is_ours = !matches!(line.detail, Detail::Province { asked: false, .. });
         if line.number != *last || is_ours && line.day != today {
-            return Some(format!("the next line is number {last} of {today}: {line:?}"));
+            return Some(format!("expected clearing entry number {last} of {today}: {line:?}"));
         }
         match (&line.counterparty, line.detail, line.ours) {
             (&Counterparty::Province(peer), Detail::Province { asked, .. }, Some(id)) => {
@@ -84,7 +84,7 @@ impl Lines {
                 let is_compared = self.is_on_both_sides(&event);
                 let sides = self.events.entry(event).or_default();
                 if sides[usize::from(asked)].replace((line.amount, line.day)).is_some() {
-                    return Some(format!("its event has a line already: {line:?}"));
+                    return Some(format!("duplicate clearing entry of an event: {line:?}"));
                 }
                 // The responder commits its entry before it responds.
                 (!asked && is_compared && sides[0] != sides[1])
@@ -101,11 +101,11 @@ impl Lines {
 
 impl Property for Lines {
     fn name(&self) -> &'static str {
-        "lines are on both sides"
+        "clearing entries match the counterparty"
     }
 
     fn clause(&self) -> &'static str {
-        "accounting 2, 3.1 and 5.1: lines with provinces, SPs and rails, and their fees"
+        "accounting 2, 3.1 and 5.1: clearing entries with provinces, SPs and rails, and their fees"
     }
 
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
@@ -138,7 +138,7 @@ impl Property for Lines {
                 let ours = self.rails.get(&(province, party.clone())).copied().unwrap_or_default();
                 let doubt = in_doubt(&state, |call| Counterparty::of_rail(call.rail) == party);
                 if (theirs - ours).abs() > i128::from(doubt.as_fen()) {
-                    wrong.push(format!("{province}: {party} has taken {theirs} fen by its books, {ours} by our lines"));
+                    wrong.push(format!("{province}: {party} has debited {theirs} fen according to its books, {ours} according to our clearing entries"));
                 }
             }
         }

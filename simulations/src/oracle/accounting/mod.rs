@@ -93,7 +93,7 @@ impl<T: Ord + Debug> Pairing<T> {
     fn unpaired(self, thing: &'static str) -> impl Iterator<Item = String> {
         self.0.into_iter().filter(|(_, more)| *more != 0).map(move |(what, more)| match more {
             1.. => format!("there is no {thing} for {what:?}"),
-            _ => format!("there is a {thing} too many for {what:?}"),
+            _ => format!("there is an extra {thing} for {what:?}"),
         })
     }
 }

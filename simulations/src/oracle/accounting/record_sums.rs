@@ -53,11 +53,11 @@ fn wallets_in(books: &[TrialBalanceLine]) -> i128 {
 
 impl Property for RecordSums {
     fn name(&self) -> &'static str {
-        "records sum to the books"
+        "records sum to the ledger"
     }
 
     fn clause(&self) -> &'static str {
-        "accounting 1.2 and 3.1: records and lines against the ledger"
+        "accounting 1.2 and 3.1: records and clearing entries against the ledger"
     }
 
     fn see(&mut self, seen: &Seen<'_>) -> Vec<String> {
@@ -81,7 +81,7 @@ impl Property for RecordSums {
                     let books = entry.state.books_at(cut.day).map(|books| wallets_in(&books));
                     if books != Some(*wallets) {
                         wrong.push(format!(
-                            "wallets hold {books:?} fen at the cut of {}, by the records {wallets}",
+                            "wallets hold {books:?} fen at the cut of {}, but the records sum to {wallets}",
                             cut.day
                         ));
                     }
@@ -97,7 +97,7 @@ impl Property for RecordSums {
         for (province, state) in states(rest.country) {
             let (books, records) = (wallets_in(&state.trial_balance().lines), self.wallets.get(&province));
             if records != Some(&books) {
-                wrong.push(format!("{province}: wallets hold {books} fen, by the records {records:?}"));
+                wrong.push(format!("{province}: wallets hold {books} fen, but the records sum to {records:?}"));
             }
             let sps = state.sps().map(|sp| LedgerAccount::SpPayable(sp.id));
             let peers = rest.country.plan().provinces.iter().map(|peer| LedgerAccount::DueFrom(*peer));
@@ -110,7 +110,7 @@ impl Property for RecordSums {
                 let lines = self.debits.get(&(province, account)).copied().unwrap_or_default();
                 if books != lines {
                     wrong.push(format!(
-                        "{province}: trade has debited {account} with {books} fen, by the lines {lines}"
+                        "{province}: trade has debited {account} with {books} fen, but the clearing entries sum to {lines}"
                     ));
                 }
             }

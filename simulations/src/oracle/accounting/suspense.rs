@@ -22,7 +22,7 @@ pub(super) struct Suspense {
 
 impl Property for Suspense {
     fn name(&self) -> &'static str {
-        "suspense is its items"
+        "suspense equals its open items"
     }
 
     fn clause(&self) -> &'static str {

@@ -75,7 +75,7 @@ impl FinanceDesk {
         let answer = self.send(file, which).await;
         let about = format!("{} {}", file.party, file.day);
         self.expect(&about, "a whole file", answer, |answer| answer.is_done() && answer.body["version"] == version);
-        self.country().tally().add("errors planted in files", file.planted.len() as u64);
+        self.country().tally().add("errors injected into files", file.planted.len() as u64);
         let run = (self.province, file.party.clone(), file.day);
         self.session.note(|told| drop(told.files.insert(run, file.planted.clone())));
     }
@@ -96,8 +96,8 @@ impl FinanceDesk {
     fn expect(&self, about: &str, what: &str, answer: Option<Answer>, is_right: impl Fn(&Answer) -> bool) {
         if !answer.as_ref().is_some_and(is_right) {
             let came = answer.map_or("not at all".to_owned(), |answer| format!("{} {}", answer.status, answer.body));
-            let what = format!("{}, {about}: {what} is answered {came}", self.province);
-            self.country().oracles().object("a file is taken whole and once", "accounting 3.4", what);
+            let what = format!("{}, {about}: {what} returned {came}", self.province);
+            self.country().oracles().object("a file is imported completely and once", "accounting 3.4", what);
         }
     }
 }

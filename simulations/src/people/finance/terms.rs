@@ -42,7 +42,7 @@ impl FinanceDesk {
 
     async fn change(&self, key: &str, verb: Verb) -> Result<(), String> {
         let name = verb.name();
-        let refused = |outcome| format!("{}: {name} is answered {outcome:?}", self.province);
+        let refused = |outcome| format!("{}: {name} returned {outcome:?}", self.province);
         let act = match self.ask_as(MAKER, key, verb).await {
             Some(Outcome::ActWaits(act)) => act,
             other => return Err(refused(other)),
