@@ -89,7 +89,7 @@ pub struct Reference {
     province: ProvinceId,
     now: LogTime,
     index: u64,
-    /// State version in force.
+    /// The active state version.
     version: StateVersion,
     identities: Identities,
     policy: Policy,
