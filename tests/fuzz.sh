@@ -1,21 +1,21 @@
 #!/usr/bin/env bash
-# Searches every decoder with libFuzzer, on the stable toolchain, for SECONDS each (10 when not given).
+# Fuzzes every decoder with libFuzzer on the stable toolchain, for SECONDS each (default 10).
 #   tests/fuzz.sh [SECONDS] [DECODER …]
-# What it finds is left in the folder it names; a fixed finding becomes a seed in tests/seeds/DECODER.
-# Needs g++ for libFuzzer's own run time.
+# Failing inputs are kept in the directory that the script prints. After a fix, add the input to tests/seeds/DECODER.
+# Needs g++ to build the libFuzzer runtime.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 seconds="${1:-10}"
 shift || true
 
 host="$(rustc -vV | sed -n 's/^host: //p')"
-# Coverage instrumentation is LLVM's own; naming the target keeps it out of build scripts.
+# Uses LLVM's coverage instrumentation. An explicit --target keeps it out of build scripts.
 export RUSTFLAGS="-Cpasses=sancov-module -Cllvm-args=-sanitizer-coverage-level=4 \
 -Cllvm-args=-sanitizer-coverage-inline-8bit-counters -Cllvm-args=-sanitizer-coverage-pc-table \
 -Cllvm-args=-sanitizer-coverage-trace-compares --cfg fuzzing"
 export CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG_ASSERTIONS=true CARGO_PROFILE_RELEASE_DEBUG_ASSERTIONS=true
 export CARGO_PROFILE_RELEASE_LTO=off
-# An optimised build takes several times as long, which only a long search repays.
+# An optimised build takes several times as long, which pays off only in a long run.
 profile=dev directory=debug
 [ "$seconds" -lt 120 ] || profile=release directory=release
 target_dir="${MPSS_FUZZ_TARGET_DIR:-${CARGO_TARGET_DIR:-target}/fuzz}"
@@ -35,7 +35,7 @@ for decoder in "${decoders[@]}"; do
         -artifact_prefix="$work/$decoder/found/" >"$log" 2>&1; then
         runs="$(sed -n 's/^stat::number_of_executed_units: //p' "$log")"
         covered="$(grep -o 'cov: [0-9]*' "$log" | tail -1)"
-        printf '%-20s %10s runs, %s, nothing found\n' "$decoder" "$runs" "$covered"
+        printf '%-20s %10s runs, %s, no findings\n' "$decoder" "$runs" "$covered"
     else
         failed+=("$decoder")
         printf '%-20s FOUND, see %s\n' "$decoder" "$work/$decoder"
@@ -43,7 +43,7 @@ for decoder in "${decoders[@]}"; do
     fi
 done
 if [ ${#failed[@]} -gt 0 ]; then
-    echo "found something in: ${failed[*]}"
+    echo "findings in: ${failed[*]}"
     exit 1
 fi
 rm -rf "$work"

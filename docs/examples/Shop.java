@@ -24,33 +24,33 @@ class Shop {
     static final Map<String, PublicKey> PLATFORM = new HashMap<>();
     static final Set<String> NONCES = ConcurrentHashMap.newKeySet(), DELIVERED = ConcurrentHashMap.newKeySet(),
         CANCELLED = ConcurrentHashMap.newKeySet();
-    static String node, noticeUrl, keyId;
+    static String node, webhookUrl, keyId;
     static byte[] secret;
     static long lastEvent = 0;
 
     public static void main(String[] arguments) throws Exception {
         String ready = Files.readString(Path.of(arguments[0]));
         node = all(ready, "url").get(0);
-        noticeUrl = text(ready, "notice_url");
+        webhookUrl = text(ready, "notice_url");
         keyId = text(ready, "key_id");
         secret = HexFormat.of().parseHex(text(ready, "secret"));
         List<String> names = all(ready.substring(ready.indexOf("platform_keys")), "key_id"), keys = all(ready, "public_key");
         for (int i = 0; i < keys.size(); i++) {
-            // An Ed25519 key as X.509 has twelve bytes in front, always the same.
+            // The X.509 encoding of an Ed25519 key has a fixed 12-byte prefix.
             byte[] encoded = HexFormat.of().parseHex("302a300506032b6570032100" + keys.get(i));
             PLATFORM.put(names.get(i), KeyFactory.getInstance("Ed25519").generatePublic(new X509EncodedKeySpec(encoded)));
         }
-        URI door = URI.create(noticeUrl);
-        HttpServer server = HttpServer.create(new InetSocketAddress(door.getHost(), door.getPort()), 0);
+        URI address = URI.create(webhookUrl);
+        HttpServer server = HttpServer.create(new InetSocketAddress(address.getHost(), address.getPort()), 0);
         server.setExecutor(Executors.newCachedThreadPool());
-        server.createContext(door.getPath(), Shop::told);
-        server.createContext("/driver", Shop::driven);
+        server.createContext(address.getPath(), Shop::handleWebhook);
+        server.createContext("/driver", Shop::handleTask);
         server.start();
     }
 
-    // What we ask. A request keeps its id until it is answered for good; each try is signed anew.
+    // Requests to the platform. A retry has the same idempotency key and a new signature.
 
-    static String ask(String method, String path, String body) throws Exception {
+    static String callApi(String method, String path, String body) throws Exception {
         String id = UUID.randomUUID().toString();
         while (true) {
             Map<String, String> fields = new LinkedHashMap<>();
@@ -72,58 +72,58 @@ class Shop {
                 .header("Signature-Input", "sp=" + input).header("Signature", "sp=:" + signature + ":");
             fields.forEach((name, value) -> { if (!name.startsWith("@")) request.header(name, value); });
             try {
-                HttpResponse<String> answer = CLIENT.send(request.build(), HttpResponse.BodyHandlers.ofString());
-                if (answer.statusCode() < 300) return answer.body();
-                if (!List.of(429, 503, 504).contains(answer.statusCode())) throw new IllegalStateException(answer.body());
-                Thread.sleep(1000 * Math.min(5, answer.headers().firstValueAsLong("Retry-After").orElse(1)));
-            } catch (java.io.IOException noAnswer) {
-                Thread.sleep(1000); // it may have happened, so the same request again
+                HttpResponse<String> response = CLIENT.send(request.build(), HttpResponse.BodyHandlers.ofString());
+                if (response.statusCode() < 300) return response.body();
+                if (!List.of(429, 503, 504).contains(response.statusCode())) throw new IllegalStateException(response.body());
+                Thread.sleep(1000 * Math.min(5, response.headers().firstValueAsLong("Retry-After").orElse(1)));
+            } catch (java.io.IOException noResponse) {
+                Thread.sleep(1000); // the outcome is unknown, so retry the same request
             }
         }
     }
 
     static synchronized void readEvents() throws Exception {
         while (true) {
-            List<String> numbers = all(ask("GET", "/v1/sp/events?after=" + lastEvent, null), "number");
+            List<String> numbers = all(callApi("GET", "/v1/sp/events?after=" + lastEvent, null), "number");
             if (numbers.isEmpty()) return;
             lastEvent = Long.parseLong(numbers.get(numbers.size() - 1));
         }
     }
 
-    // What we are told: first who says it; then what is new is done, and what is old is answered as before.
+    // Webhooks. Verify the signature first. A repeated webhook has no effect and gets the same result.
 
-    static void told(HttpExchange exchange) throws java.io.IOException {
+    static void handleWebhook(HttpExchange exchange) throws java.io.IOException {
         byte[] body = exchange.getRequestBody().readAllBytes();
-        String said;
+        String json;
         int status = 200;
         try {
-            check(exchange.getRequestHeaders(), body);
-            String notices = new String(body, "UTF-8");
-            List<String> kinds = all(notices, "kind"), orders = all(notices, "order_id");
-            said = IntStream.range(0, orders.size()).mapToObj(i -> answer(kinds.get(i), orders.get(i)))
+            verifyWebhook(exchange.getRequestHeaders(), body);
+            String webhooks = new String(body, "UTF-8");
+            List<String> kinds = all(webhooks, "kind"), orders = all(webhooks, "order_id");
+            json = IntStream.range(0, orders.size()).mapToObj(i -> process(kinds.get(i), orders.get(i)))
                 .collect(Collectors.joining(",", "{\"answers\":[", "]}"));
         } catch (Exception refused) {
             status = 401;
-            said = "{}";
+            json = "{}";
         }
-        reply(exchange, status, said);
+        reply(exchange, status, json);
     }
 
-    static String answer(String kind, String order) {
+    static String process(String kind, String order) {
         boolean cancels = kind.equals("cancel");
         if (cancels) CANCELLED.add(order);
-        else if (!CANCELLED.contains(order)) DELIVERED.add(order); // deliver here, once for each order
+        else if (!CANCELLED.contains(order)) DELIVERED.add(order); // deliver here, once per order
         String result = cancels || DELIVERED.contains(order) ? "accepted" : "refused";
         return "{\"order_id\":\"" + order + "\",\"result\":\"" + result + "\"}";
     }
 
-    static void check(Headers headers, byte[] body) throws Exception {
+    static void verifyWebhook(Headers headers, byte[] body) throws Exception {
         Matcher input = Pattern.compile("([a-z0-9]+)=(\\((.*?)\\).*)").matcher(headers.getFirst("Signature-Input"));
         if (!input.matches()) throw new SecurityException("no signature");
         List<String> covered = List.of(input.group(3).replace("\"", "").split(" "));
         Map<String, String> fields = new LinkedHashMap<>();
         for (String name : covered)
-            fields.put(name, name.equals("@method") ? "POST" : name.equals("@target-uri") ? noticeUrl : headers.getFirst(name));
+            fields.put(name, name.equals("@method") ? "POST" : name.equals("@target-uri") ? webhookUrl : headers.getFirst(name));
         Signature verifier = Signature.getInstance("Ed25519");
         verifier.initVerify(PLATFORM.get(parameter(input.group(2), "keyid")));
         verifier.update(base(fields, input.group(2)).getBytes("UTF-8"));
@@ -132,28 +132,28 @@ class Shop {
         if (!verifier.verify(Base64.getDecoder().decode(signature)) || age > 300
             || !covered.containsAll(List.of("@method", "@target-uri", "content-type", "content-digest"))
             || !digest(body).equals(headers.getFirst("Content-Digest")) || !NONCES.add(parameter(input.group(2), "nonce")))
-            throw new SecurityException("not signed by the platform, just now, for us");
+            throw new SecurityException("the signature is invalid, expired or replayed");
     }
 
-    /** For `mpss sp-conformance` only: it says what to ask. */
-    static void driven(HttpExchange exchange) throws java.io.IOException {
+    /** Only for `mpss sp-conformance`, which names the request to send. */
+    static void handleTask(HttpExchange exchange) throws java.io.IOException {
         String task = new String(exchange.getRequestBody().readAllBytes(), "UTF-8");
         reply(exchange, 202, "{}");
         try {
             String order = "/v1/sp/orders/" + text(task, "order_id");
             switch (text(task, "task")) {
-                case "charge" -> ask("POST", "/v1/sp/charges", task.replaceFirst("\"task\":\\s*\"charge\",?|,\\s*\"task\":\\s*\"charge\"", ""));
-                case "refund" -> ask("POST", order + "/refunds", "{\"amount\":\"" + text(task, "amount") + "\",\"reason\":\"not as described\"}");
-                case "reversal" -> ask("POST", order + "/reversal", "{\"reason\":\"sold out\"}");
+                case "charge" -> callApi("POST", "/v1/sp/charges", task.replaceFirst("\"task\":\\s*\"charge\",?|,\\s*\"task\":\\s*\"charge\"", ""));
+                case "refund" -> callApi("POST", order + "/refunds", "{\"amount\":\"" + text(task, "amount") + "\",\"reason\":\"not as described\"}");
+                case "reversal" -> callApi("POST", order + "/reversal", "{\"reason\":\"sold out\"}");
                 case "read_events" -> readEvents();
             }
-        } catch (Exception fault) {
-            fault.printStackTrace();
+        } catch (Exception error) {
+            error.printStackTrace();
         }
     }
 
-    static void reply(HttpExchange exchange, int status, String said) throws java.io.IOException {
-        byte[] bytes = said.getBytes("UTF-8");
+    static void reply(HttpExchange exchange, int status, String json) throws java.io.IOException {
+        byte[] bytes = json.getBytes("UTF-8");
         exchange.sendResponseHeaders(status, bytes.length);
         try (var out = exchange.getResponseBody()) {
             out.write(bytes);
@@ -179,7 +179,7 @@ class Shop {
         return all(json, name).stream().findFirst().orElse("");
     }
 
-    /** The values of every member of this name, texts or numbers. */
+    /** Returns the value of every string or number member with this name. */
     static List<String> all(String json, String name) {
         Matcher found = Pattern.compile("\"" + name + "\":\\s*\"?([^\",}\\]]+)").matcher(json);
         return found.results().map(one -> one.group(1)).toList();

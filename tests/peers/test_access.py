@@ -24,9 +24,9 @@ import pytest
 
 from support.browser import Browser
 from support.checks import TIMEOUT, expect, until
-from support.oidc_provider import Company
+from support.oidc_provider import OidcProvider
 from support.processes import run
-from support.secure_demo import PASSWORD, Demo, Door, Pages, answers_in_the_clear, cli, code_of, one_time_code
+from support.secure_demo import PASSWORD, Demo, ListenerClient, PageClient, accepts_plain_http, cli, code_of, one_time_code
 
 SETTINGS = {
     "audit.checkpoint_ms": 1_000,
@@ -36,19 +36,19 @@ SETTINGS = {
     "operator.oidc.client_id": "mpss",
     "operator.oidc.client_secret": "secret",
 }
-YES = {"approved": True}
-NEEDED, FORBIDDEN, NO_ROUTE = (401, "credential_needed"), (403, "not_permitted"), (404, "unknown_route")
-LETTERS = {"accounts": "A", "orders": "O", "products": "G", "sps": "S", "awards": "W", "acts": "M", "sp-applications": "L"}
+APPROVE = {"approved": True}
+UNAUTHENTICATED, FORBIDDEN, NO_ROUTE = (401, "credential_needed"), (403, "not_permitted"), (404, "unknown_route")
+ID_PREFIXES = {"accounts": "A", "orders": "O", "products": "G", "sps": "S", "awards": "W", "acts": "M", "sp-applications": "L"}
 
 
 @pytest.fixture(scope="module")
-def company():
-    return Company()
+def oidc():
+    return OidcProvider()
 
 
 @pytest.fixture(scope="module")
-def demo(mpss, workdir, company):
-    with Demo(mpss, workdir, SETTINGS | {"operator.oidc.issuer": company.url}) as demo:
+def demo(mpss, workdir, oidc):
+    with Demo(mpss, workdir, SETTINGS | {"operator.oidc.issuer": oidc.url}) as demo:
         yield demo
 
 
@@ -62,7 +62,7 @@ class Sale:
         self.demo, self.owner, self.other = demo, demo.subscriber(1), demo.subscriber(2)
         self.product = demo.product("card_sale")
         cards = [{"number": f"8000000{number}", "pin": f"12345678901{number}", "expires": "2027-12-31"} for number in (1, 2)]
-        demo.by("zhu", f"POST /v1/products/{self.product}/cards", {"batch_id": "b", "cards": cards})
+        demo.request_as("zhu", f"POST /v1/products/{self.product}/cards", {"batch_id": "b", "cards": cards})
         self.order = demo.buy(self.owner, self.product)
 
 
@@ -73,9 +73,9 @@ def sale(demo):
 
 def test_unauthenticated_requests_are_refused_at_every_listener(sale):
     demo, (number, account, _) = sale.demo, sale.owner
-    balance = demo.public.must(f"GET /v1/accounts/{account}", sale.owner[2])["balance"]
-    urls = [demo.door(name).url for name in ("public", "sp", "operator", "peer")] + demo.ready["portals"]["44"]
-    expect("doors that answer plain HTTP", list(filter(answers_in_the_clear, urls)), [])
+    balance = demo.public.request_ok(f"GET /v1/accounts/{account}", sale.owner[2])["balance"]
+    urls = [demo.listener(name).url for name in ("public", "sp", "operator", "peer")] + demo.ready["portals"]["44"]
+    expect("listeners that accept plain HTTP", list(filter(accepts_plain_http, urls)), [])
     cash = {"method": "cash", "amount": "1000.00"}
     attacks = {
         f"POST /v1/accounts/{account}/top-ups": cash,
@@ -85,94 +85,94 @@ def test_unauthenticated_requests_are_refused_at_every_listener(sale):
         f"GET /v1/accounts/{account}/statement": None,
         f"GET /v1/orders/{sale.order}": None,
         f"POST /v1/orders/{sale.order}/cards": {"msisdn": number},
-        f"POST /v1/sps/{demo.people['zhu']['sp_id']}/keys": {"key_id": "k", "algorithm": "hmac-sha256", "secret": "ab" * 32},
-        "PUT /v1/policy": demo.by("cai", "GET /v1/policy"),
+        f"POST /v1/sps/{demo.users['zhu']['sp_id']}/keys": {"key_id": "k", "algorithm": "hmac-sha256", "secret": "ab" * 32},
+        "PUT /v1/policy": demo.request_as("cai", "GET /v1/policy"),
         "POST /v1/cluster/members": {"change": "transfer_leadership", "node": 2},
     }
-    doors = [demo.door(name) for name in ("public", "sp", "operator", "metrics")] + [demo.door("public", "11")]
-    thief = demo.door("peer", certificate=demo.stolen_certificate("51"))
+    listeners = [demo.listener(name) for name in ("public", "sp", "operator", "metrics")] + [demo.listener("public", "11")]
+    attacker = demo.listener("peer", certificate=demo.stolen_certificate("51"))
     for line, body in attacks.items():
-        expect(line, {code_of(door.ask(line, None, body)) for door in doors}, {NEEDED, NO_ROUTE})
+        expect(line, {code_of(listener.request(line, None, body)) for listener in listeners}, {UNAUTHENTICATED, NO_ROUTE})
         claims = {"mpss-forwarded": "51", "mpss-forwarded-request": line, "mpss-forwarded-for": number}
-        expect(f"{line} from 51", thief.ask("POST /peer/v1/forwarded", None, body, claims).status in (401, 403, 404), True)
+        expect(f"{line} from 51", attacker.request("POST /peer/v1/forwarded", None, body, claims).status in (401, 403, 404), True)
     as_home = {"mpss-forwarded": "44", "mpss-forwarded-request": f"GET /v1/subscribers/{number}", "mpss-forwarded-for": number}
-    expect("51 as 44", code_of(thief.ask("POST /peer/v1/forwarded", None, None, as_home)), (403, "not_your_province"))
-    expect("headers of nodes", demo.public.ask(f"GET /v1/subscribers/{number}", None, None, as_home).status, 400)
-    built_in = [demo.operator.ask("GET /v1/cluster", token) for token in ("dev-operator", "dev-node-1")]
-    built_in.append(demo.public.ask(next(iter(attacks)), "dev-agent", cash))
-    expect("tokens of development mode", {code_of(answer) for answer in built_in}, {(401, "credential_invalid")})
-    expect("HEAD", demo.public.ask(f"HEAD /v1/subscribers/{number}").status, 401)
-    top_up = lambda channel, **more: code_of(demo.public.ask(next(iter(attacks)), demo.tokens[channel], cash | more))
-    expect("cash of a channel", top_up("app"), FORBIDDEN)
-    expect("cash in another name", top_up("counter", agent_id="app"), (400, "unknown_field"))
-    expect("too much cash", top_up("counter", amount="5000.00"), (422, "agent_ceiling_exceeded"))
+    expect("51 as 44", code_of(attacker.request("POST /peer/v1/forwarded", None, None, as_home)), (403, "not_your_province"))
+    expect("forwarding headers at the public listener", demo.public.request(f"GET /v1/subscribers/{number}", None, None, as_home).status, 400)
+    built_in = [demo.operator.request("GET /v1/cluster", token) for token in ("dev-operator", "dev-node-1")]
+    built_in.append(demo.public.request(next(iter(attacks)), "dev-agent", cash))
+    expect("tokens of development mode", {code_of(response) for response in built_in}, {(401, "credential_invalid")})
+    expect("HEAD", demo.public.request(f"HEAD /v1/subscribers/{number}").status, 401)
+    top_up = lambda channel, **more: code_of(demo.public.request(next(iter(attacks)), demo.tokens[channel], cash | more))
+    expect("cash top-up by a channel that is not an agent", top_up("app"), FORBIDDEN)
+    expect("cash top-up in another agent's name", top_up("counter", agent_id="app"), (400, "unknown_field"))
+    expect("cash top-up above the agent's limit", top_up("counter", amount="5000.00"), (422, "agent_ceiling_exceeded"))
     code = lambda password: (f"POST /v1/accounts/{account}/payment-codes", None, {"amount": "1.00", "payment_password": password})
-    replays = [demo.public.ask(*code(password), {"idempotency-key": "1"}).status for password in (PASSWORD, "918273", PASSWORD)]
-    expect("a payment code, and its request id without the password", replays, [201, 422, 201])
-    retired = demo.door("operator", certificate=demo.stolen_certificate("44"))
+    replays = [demo.public.request(*code(password), {"idempotency-key": "1"}).status for password in (PASSWORD, "918273", PASSWORD)]
+    expect("a payment code, replayed with a wrong and the right password", replays, [201, 422, 201])
+    retired = demo.listener("operator", certificate=demo.stolen_certificate("44"))
     retired.tls.set_alpn_protocols(["mpss-node"])
-    expect("a recovery as another node", code_of(retired.ask("POST /v1/people/an/recovery")), FORBIDDEN)
-    expect("the balance", demo.public.must(f"GET /v1/accounts/{account}", sale.owner[2])["balance"], balance)
+    expect("a recovery as another node", code_of(retired.request("POST /v1/people/an/recovery")), FORBIDDEN)
+    expect("the balance", demo.public.request_ok(f"GET /v1/accounts/{account}", sale.owner[2])["balance"], balance)
 
 
 def test_subscriber_reads_own_records_and_foreign_ones_return_404(sale):
     demo, (number, account, session) = sale.demo, sale.owner
     roaming = demo.buy(sale.owner, demo.product("pay_per_use", "roaming", "11"), "11")
     own = [f"GET /v1/subscribers/{number}", f"GET /v1/accounts/{account}/statement", f"GET /v1/orders/{roaming}", f"POST /v1/orders/{sale.order}/cards"]
-    for door in [demo.door("public", province) for province in ("44", "11", "51")]:
+    for listener in [demo.listener("public", province) for province in ("44", "11", "51")]:
         for line in own:
             body = {"msisdn": number} if line.startswith("POST") else None
-            door.must(line, session, body)
-            nobodys = re.sub(r"\d{4}(?=/|$)", "9876", line)
-            theirs, none = (door.ask(asked, sale.other[2], body)[:2] for asked in (line, nobodys))
+            listener.request_ok(line, session, body)
+            nonexistent = re.sub(r"\d{4}(?=/|$)", "9876", line)
+            theirs, none = (listener.request(target, sale.other[2], body)[:2] for target in (line, nonexistent))
             expect(line, (theirs[0], theirs), (404, none))
-    demo.public.must(own[0], demo.tokens["app"], headers={"mpss-session": session})
+    demo.public.request_ok(own[0], demo.tokens["app"], headers={"mpss-session": session})
     opening = {"msisdn": "18922009999", "kind": "virtual", "payment_password": PASSWORD}
-    expect("an account for another number", code_of(demo.public.ask("POST /v1/accounts", session, opening)), FORBIDDEN)
-    expect("the number as staff see it", demo.by("mei", own[0])["msisdn"], "189****0001")
-    expect("staff in another province", code_of(demo.operator.ask(own[2], demo.session("mei"))), (403, "not_your_province"))
-    pages = Pages(Door(demo.ready["portals"]["44"][0], "44", demo.ca))
+    expect("an account for another number", code_of(demo.public.request("POST /v1/accounts", session, opening)), FORBIDDEN)
+    expect("the number as staff see it", demo.request_as("mei", own[0])["msisdn"], "189****0001")
+    expect("staff in another province", code_of(demo.operator.request(own[2], demo.session("mei"))), (403, "not_your_province"))
+    pages = PageClient(ListenerClient(demo.ready["portals"]["44"][0], "44", demo.ca))
     pages.go("/sign-in"), pages.go("/sign-in", msisdn=number, payment_password=PASSWORD)
     paths = ["/accounts", "/orders", f"/orders/{roaming}", f"/orders/{sale.order}", "/operator/sign-in"]
     expect("the subscriber's pages", [pages.go(path).status for path in paths], [200, 200, 200, 200, 404])
     _, account, session = demo.subscriber(3)
-    demo.public.must(f"PATCH /v1/accounts/{account}", None, {"payment_password": PASSWORD, "new_payment_password": "918273"})
-    expect("a session after a new password", demo.door("public", node=2).ask("GET /v1/sessions/current", session).status, 401)
+    demo.public.request_ok(f"PATCH /v1/accounts/{account}", None, {"payment_password": PASSWORD, "new_payment_password": "918273"})
+    expect("a session after a password change", demo.listener("public", node=2).request("GET /v1/sessions/current", session).status, 401)
 
 
 def test_partners_authenticate_over_tls(sale):
-    demo, door, sp = sale.demo, sale.demo.door("sp"), sale.demo.people["zhu"]["sp_id"]
-    demo.by("zhu", f"POST /v1/sps/{sp}/keys", {"key_id": "k", "algorithm": "hmac-sha256", "secret": "ab" * 32}, "an")
+    demo, listener, sp = sale.demo, sale.demo.listener("sp"), sale.demo.users["zhu"]["sp_id"]
+    demo.request_as("zhu", f"POST /v1/sps/{sp}/keys", {"key_id": "k", "algorithm": "hmac-sha256", "secret": "ab" * 32}, "an")
     path = f"/v1/sp/orders/{sale.order}"
     terms = f'("@method" "@target-uri");created={int(time.time())};keyid="{sp}/k";alg="hmac-sha256";nonce="{time.time_ns()}"'
-    base = f'"@method": GET\n"@target-uri": {door.url}{path}\n"@signature-params": {terms}'
+    base = f'"@method": GET\n"@target-uri": {listener.url}{path}\n"@signature-params": {terms}'
     signature = base64.b64encode(hmac.digest(b"\xab" * 32, base.encode(), "sha256")).decode()
-    door.must(f"GET {path}", headers={"signature-input": f"s={terms}", "signature": f"s=:{signature}:"})
+    listener.request_ok(f"GET {path}", headers={"signature-input": f"s={terms}", "signature": f"s=:{signature}:"})
     wsdl = "GET /isag/services/AmountCharging?wsdl"
-    expect("the ISAG's description", (f"{door.url}/isag" in door.must(wsdl), demo.public.ask(wsdl).status), (True, 404))
+    expect("the ISAG's WSDL", (f"{listener.url}/isag" in listener.request_ok(wsdl), demo.public.request(wsdl).status), (True, 404))
     key, now = bytes.fromhex(tomllib.loads((demo.data / "00-1.toml").read_text())["upp"]["door_key"]), time.time_ns() // 10**6
     payer = {"msisdn": sale.other[0], "account_kind": "virtual", "payment_password": PASSWORD}
     body = json.dumps(payer | {"order_number": "U1", "amount_fen": 100, "title": "tea"})
     signature = hmac.digest(key, f"{now}\nPOST\n/v1/upp/payments\n{body}".encode(), "sha256").hex()
-    demo.door("sp", "00").must("POST /v1/upp/payments", None, body, {"mpss-signature": f"t={now},v1={signature}"})
+    demo.listener("sp", "00").request_ok("POST /v1/upp/payments", None, body, {"mpss-signature": f"t={now},v1={signature}"})
 
 
 def test_debits_between_provinces_need_a_signature_that_openssl_verifies(sale):
     demo, (number, _, session) = sale.demo, sale.other
     order = demo.buy(sale.other, demo.product("pay_per_use", "roaming", "51"), "51")
-    payment = demo.public.must(f"GET /v1/orders/{order}", session)["payment_id"]
+    payment = demo.public.request_ok(f"GET /v1/orders/{order}", session)["payment_id"]
     line = f"GET /v1/payments/{payment}/signature"
-    until("the history has it", TIMEOUT, lambda: demo.operator.ask(line, demo.session("shen")).status == 200)
-    kept = demo.by("shen", line)
-    for name, der in zip(("pay.pem", "ca.pem"), kept["certificates"], strict=True):
+    until("the signature is in the journal", TIMEOUT, lambda: demo.operator.request(line, demo.session("shen")).status == 200)
+    stored = demo.request_as("shen", line)
+    for name, der in zip(("pay.pem", "ca.pem"), stored["certificates"], strict=True):
         Path(name).write_text(ssl.DER_cert_to_PEM_cert(base64.b64decode(der)))
-    Path("base").write_text(kept["signature_base"]), Path("signature").write_bytes(bytes.fromhex(kept["signature"]))
-    openssl = lambda words: run("openssl", *words.split())
+    Path("base").write_text(stored["signature_base"]), Path("signature").write_bytes(bytes.fromhex(stored["signature"]))
+    openssl = lambda line: run("openssl", *line.split())
     openssl(f"verify -CAfile {demo.ca} -untrusted ca.pem -verify_hostname pay.51.mpss.internal pay.pem")
     openssl("pkeyutl -verify -certin -inkey pay.pem -rawin -in base -sigfile signature")
-    expect("its terms", f'"mpss-order": {payment} {order} {number} 6000\n' in kept["signature_base"], True)
+    expect("the signed terms", f'"mpss-order": {payment} {order} {number} 6000\n' in stored["signature_base"], True)
 
-    path, door = f"/peer/v1/payments/{payment}/capture", demo.door("peer", certificate=demo.stolen_certificate("51"))
+    path, listener = f"/peer/v1/payments/{payment}/capture", demo.listener("peer", certificate=demo.stolen_certificate("51"))
     def capture(signer="pay.51", to="44", tail=""):
         body, file = '{"serving":"51"}', demo.stolen_certificate(signer[-2:], signer[:-3], "ed25519")
         blocks = re.findall("BEGIN CERTIFICATE-----(.*?)-----", Path(file).read_text().replace("\n", ""))
@@ -183,25 +183,25 @@ def test_debits_between_provinces_need_a_signature_that_openssl_verifies(sale):
         openssl(f"pkeyutl -sign -inkey {file} -rawin -in base -out signature")
         signature = base64.b64encode(Path("signature").read_bytes()).decode()
         headers = {"signature-input": f"s={terms}", "signature": f"s=:{signature}:", "mpss-certificates": ",".join(blocks[:2])}
-        return door.ask(f"POST {path}", None, body + tail, headers).status
+        return listener.request(f"POST {path}", None, body + tail, headers).status
 
-    wrong = [door.ask(f"POST {path}", None, {"serving": "51"}).status, capture("pay.11"), capture("n1.51"), capture(to="11"), capture(tail=" ")]
-    expect("signed by openssl; wrongly signed", (capture(), wrong), (200, [401] * 5))
+    invalid = [listener.request(f"POST {path}", None, {"serving": "51"}).status, capture("pay.11"), capture("n1.51"), capture(to="11"), capture(tail=" ")]
+    expect("a valid openssl signature, and invalid ones", (capture(), invalid), (200, [401] * 5))
 
 
 def test_channel_certificate_counts_as_its_token_until_revoked(sale):
     demo, opening = sale.demo, {"msisdn": "18922009998", "kind": "virtual", "payment_password": PASSWORD}
 
-    def door(kind):
+    def listener(kind):
         Path("wap.pem").unlink(missing_ok=True)
-        run(demo.program, "ca", kind, "wap", "--config", f"{demo.data}/44-1.toml")
-        return demo.door("public", certificate="wap.pem")
+        run(demo.binary, "ca", kind, "wap", "--config", f"{demo.data}/44-1.toml")
+        return demo.listener("public", certificate="wap.pem")
 
-    demo.by("wei", "PUT /v1/channels/wap", {"days": 1}, "an")
-    doors = door("person"), door("channel")
-    expect("a person's of that name; its own", [door.ask("POST /v1/accounts", None, opening).status for door in doors], [401, 201])
-    demo.by("wei", "POST /v1/tokens/wap/end")
-    expect("ended", doors[1].ask("POST /v1/accounts", None, opening).status, 401)
+    demo.request_as("wei", "PUT /v1/channels/wap", {"days": 1}, "an")
+    listeners = listener("person"), listener("channel")
+    expect("a user certificate with the channel's name, and the channel certificate", [listener.request("POST /v1/accounts", None, opening).status for listener in listeners], [401, 201])
+    demo.request_as("wei", "POST /v1/tokens/wap/end")
+    expect("after revocation", listeners[1].request("POST /v1/accounts", None, opening).status, 401)
 
 
 # --- Staff sign-in and maker-checker approval ---------------------------------------------------------------
@@ -210,59 +210,59 @@ def test_channel_certificate_counts_as_its_token_until_revoked(sale):
 class Staff:
     """Staff sessions in the portal, and refunds that need approval."""
 
-    def __init__(self, demo, company, shots):
-        self.demo, self.company, self.shots = demo, company, shots
+    def __init__(self, demo, oidc, screenshots):
+        self.demo, self.oidc, self.screenshots = demo, oidc, screenshots
         self.buyer, self.product = demo.subscriber(4), demo.product("pay_per_use")
 
     def refund(self):
         order = self.demo.buy(self.buyer, self.product)
-        return order, self.demo.by("mei", f"POST /v1/orders/{order}/refunds", {"amount": "60.00", "reason": "重复扣款"})["act_id"]
+        return order, self.demo.request_as("mei", f"POST /v1/orders/{order}/refunds", {"amount": "60.00", "reason": "重复扣款"})["act_id"]
 
     def refunded(self, order):
-        return self.demo.public.must(f"GET /v1/orders/{order}", self.buyer[2])["refunded"]
+        return self.demo.public.request_ok(f"GET /v1/orders/{order}", self.buyer[2])["refunded"]
 
     def pages_of(self, name):
-        pages, person = Pages(self.demo.operator), self.demo.people[name]
+        pages, user = PageClient(self.demo.operator), self.demo.users[name]
         pages.go("/operator/sign-in")
-        pages.go("/operator/sign-in", name=name, password=person["password"], one_time_code=one_time_code(person["totp"]))
+        pages.go("/operator/sign-in", name=name, password=user["password"], one_time_code=one_time_code(user["totp"]))
         return pages
 
 
 @pytest.fixture(scope="module")
-def staff(demo, company, screenshots):
-    return Staff(demo, company, screenshots)
+def staff(demo, oidc, screenshots):
+    return Staff(demo, oidc, screenshots)
 
 
 def test_refund_needs_a_second_user_and_is_paid_once(staff):
-    demo, (order, act) = staff.demo, staff.refund()
-    decision, by_company = f"POST /v1/acts/{act}/decision", Pages(demo.operator)
-    staff.company.sign_in(by_company, "mei@example.com")
-    for pages in (staff.pages_of("mei"), by_company):
-        answer = pages.go(f"/operator/waiting/{act}", decision="approve")
-        expect("mei's own approval", (answer.status, 'role="alert" data-code="decided_by_maker"' in answer.body), (422, True))
-    token = demo.by("mei", "PUT /v1/tokens/mine", {"roles": ["service_1"], "days": 1})["secret"]
-    expect("by her token", code_of(demo.operator.ask(decision, token, YES)), (422, "decided_by_maker"))
-    postings = demo.by("chen", f"GET /v1/acts/{act}")["postings"]
+    demo, (order, approval) = staff.demo, staff.refund()
+    decision, via_oidc = f"POST /v1/acts/{approval}/decision", PageClient(demo.operator)
+    staff.oidc.sign_in(via_oidc, "mei@example.com")
+    for pages in (staff.pages_of("mei"), via_oidc):
+        response = pages.go(f"/operator/waiting/{approval}", decision="approve")
+        expect("approval by the maker", (response.status, 'role="alert" data-code="decided_by_maker"' in response.body), (422, True))
+    token = demo.request_as("mei", "PUT /v1/tokens/mine", {"roles": ["service_1"], "days": 1})["secret"]
+    expect("approval with the maker's token", code_of(demo.operator.request(decision, token, APPROVE)), (422, "decided_by_maker"))
+    postings = demo.request_as("chen", f"GET /v1/acts/{approval}")["postings"]
     expect("postings", sorted(posting["amount"] for posting in postings), ["-60.00", "60.00"])
-    give = lambda role: demo.by("an", "PUT /v1/people/chen", {"roles": [role], "company_account": "chen@example.com"}, "bao")
-    give("reviewer")
-    expect("chen without the role", code_of(demo.operator.ask(decision, demo.session("chen"), YES)), (403, "not_permitted"))
-    give("service_2")
+    assign_role = lambda role: demo.request_as("an", "PUT /v1/people/chen", {"roles": [role], "company_account": "chen@example.com"}, "bao")
+    assign_role("reviewer")
+    expect("approval after the checker lost the role", code_of(demo.operator.request(decision, demo.session("chen"), APPROVE)), (403, "not_permitted"))
+    assign_role("service_2")
     expect("refunded so far", staff.refunded(order), "0.00")
     with ThreadPoolExecutor(100) as threads:
-        approve = lambda turn: code_of(demo.door("operator", node=turn % 3).ask(decision, demo.session("chen"), YES))
+        approve = lambda turn: code_of(demo.listener("operator", node=turn % 3).request(decision, demo.session("chen"), APPROVE))
         expect("100 approvals", collections.Counter(threads.map(approve, range(100))), {(200, None): 1, (422, "act_decided"): 99})
     expect("refunded", staff.refunded(order), "60.00")
-    lines = map(json.loads, demo.by("shen", f"GET /v1/audit?msisdn={staff.buyer[0]}")["lines"])
+    lines = map(json.loads, demo.request_as("shen", f"GET /v1/audit?msisdn={staff.buyer[0]}")["lines"])
     found = [(line["outcome"], line["who"], line["second"]) for line in lines if line["act"] == "order.refund"]
-    expect("audit lines", found, [("asked", "mei", None), ("done", "mei", "chen")])
-    approvals = demo.by("mei", f"GET /v1/orders/{order}")["approvals"]
-    expect("names in the order", [(one["who"], one["second"]) for one in approvals], [("mei", "chen")])
-    centre = Door(tomllib.loads((demo.data / "44-1.toml").read_text())["outbox"]["sms_url"], "", None)
-    until("names in a text", TIMEOUT, lambda: f"{order}的退款已由客服mei受理，并经chen复核" in str(centre.must(f"GET /simulator/sms/{staff.buyer[0]}")))
+    expect("audit records", found, [("asked", "mei", None), ("done", "mei", "chen")])
+    approvals = demo.request_as("mei", f"GET /v1/orders/{order}")["approvals"]
+    expect("maker and checker in the order", [(one["who"], one["second"]) for one in approvals], [("mei", "chen")])
+    smsc = ListenerClient(tomllib.loads((demo.data / "44-1.toml").read_text())["outbox"]["sms_url"], "", None)
+    until("an SMS names maker and checker", TIMEOUT, lambda: f"{order}的退款已由客服mei受理，并经chen复核" in str(smsc.request_ok(f"GET /simulator/sms/{staff.buyer[0]}")))
     stricter = {"version": 1, "finance_from": "900.00", "asked_lapses": 3_600_000}
-    demo.by("wei", "PUT /v1/act-policy", stricter, "cai")
-    expect("the policy", demo.by("cai", "GET /v1/act-policy"), stricter)
+    demo.request_as("wei", "PUT /v1/act-policy", stricter, "cai")
+    expect("the policy", demo.request_as("cai", "GET /v1/act-policy"), stricter)
 
 
 def test_roles_see_their_own_pages_and_changes_await_approval(staff):
@@ -273,62 +273,62 @@ def test_roles_see_their_own_pages_and_changes_await_approval(staff):
     expect("the SP's pages", [seller.go(path).status for path in paths], [404, 404, 200, 200, 200])
     key = "26b40b8f93fff3d897112f7ebc582b232dbd72517d082fe83cfb30ddce43d1bb"
     expect("a new key", "awaits_approval" in seller.go("/sp/keys", key_id="a", algorithm="ed25519", public_key=key).body, True)
-    demo.by("hua", "POST /v1/sps", {"name": "another", "notice_url": "http://127.0.0.1:1/"}, "lin")
-    other = demo.by("hua", "GET /v1/sps")["sps"][-1]["sp_id"]
-    expect("another SP's keys", demo.operator.ask(f"GET /v1/sps/{other}/keys", demo.session("zhu")).status, 404)
+    demo.request_as("hua", "POST /v1/sps", {"name": "another", "notice_url": "http://127.0.0.1:1/"}, "lin")
+    other = demo.request_as("hua", "GET /v1/sps")["sps"][-1]["sp_id"]
+    expect("another SP's keys", demo.operator.request(f"GET /v1/sps/{other}/keys", demo.session("zhu")).status, 404)
     funds = {"amount": "1.00", "direction": "in", "by": "jin"}
-    expect("another's name", code_of(demo.operator.ask(f"POST /v1/sps/{other}/prize-pool", demo.session("cai"), funds))[1], "unknown_field")
+    expect("a request in another user's name", code_of(demo.operator.request(f"POST /v1/sps/{other}/prize-pool", demo.session("cai"), funds))[1], "unknown_field")
     change = ("POST /v1/cluster/members", demo.session("wei"), {"change": "change_voters", "voters": [1, 2, 3]}, {"idempotency-key": "v"})
-    act = demo.operator.must(*change)["act_id"]
-    expect("a change of the group, asked again", demo.operator.ask(*change).status, 202)
-    demo.by("yun", f"POST /v1/acts/{act}/decision", YES)
-    expect("after its approval", [demo.door("operator", node=node).ask(*change).status for node in range(3)], [200] * 3)
+    approval = demo.operator.request_ok(*change)["act_id"]
+    expect("a membership change, repeated before approval", demo.operator.request(*change).status, 202)
+    demo.request_as("yun", f"POST /v1/acts/{approval}/decision", APPROVE)
+    expect("after its approval", [demo.listener("operator", node=node).request(*change).status for node in range(3)], [200] * 3)
 
 
 @pytest.mark.parametrize(("width", "language"), [(240, "zh-CN"), pytest.param(1440, "en", marks=pytest.mark.full)])
 def test_user_enrols_by_qr_code_signs_in_and_approves(request, staff, width, language):
-    demo, name, password, (order, act) = staff.demo, f"new-{width}", "correct horse battery", staff.refund()
-    added = demo.by("an", f"POST /v1/people/{name}", {"roles": ["service_2"]}, "bao")
-    makers, approvers = (demo.by(officer, f"GET /v1/acts/{added['act_id']}")["approver_code"] for officer in ("an", "bao"))
-    link, maker = added["secret"], Pages(demo.operator)
+    demo, name, password, (order, approval) = staff.demo, f"new-{width}", "correct horse battery", staff.refund()
+    added = demo.request_as("an", f"POST /v1/people/{name}", {"roles": ["service_2"]}, "bao")
+    makers, approvers = (demo.request_as(officer, f"GET /v1/acts/{added['act_id']}")["approver_code"] for officer in ("an", "bao"))
+    link, maker = added["secret"], PageClient(demo.operator)
     maker.go(link)
     alone = maker.go("/operator/enrol", name=name, password=password, password_again=password, code=one_time_code(maker.hidden["totp"], 1))
     expect("the maker with the link alone", (makers, alone.status), (None, 422))
-    browser = Browser(os.getcwd(), width, 700, language, staff.shots)
-    request.addfinalizer(browser.end)
+    browser = Browser(os.getcwd(), width, 700, language, staff.screenshots)
+    request.addfinalizer(browser.close)
     browser.open(demo.operator.url + link)
-    browser.shot("enrol")
+    browser.screenshot("enrol")
     secret = urllib.parse.parse_qs(urllib.parse.urlsplit(browser.scanned()[0]).query)["secret"][0]
     browser.fill("main", approver_code=approvers, password=password, password_again=password, code=one_time_code(secret, 1))
     browser.press("main button")
-    browser.shot("recovery-codes")
-    expect("recovery codes, and the link again", (len(browser.find("ol code")), demo.operator.ask(f"GET {link}").status), (10, 422))
+    browser.screenshot("recovery-codes")
+    expect("recovery codes, and the link again", (len(browser.find("ol code")), demo.operator.request(f"GET {link}").status), (10, 422))
     browser.open(demo.operator.url)
-    browser.shot("sign-in")
+    browser.screenshot("sign-in")
     code = one_time_code(secret, 1)
     browser.fill("main", name=name, password=password, one_time_code=code)
     browser.press("main button")
-    browser.shot("waiting")
-    again = demo.door("operator", node=1).ask("POST /v1/staff-sessions", None, {"name": name, "password": password, "code": code})
+    browser.screenshot("waiting")
+    again = demo.listener("operator", node=1).request("POST /v1/staff-sessions", None, {"name": name, "password": password, "code": code})
     expect("the same code at another node", code_of(again), (422, "sign_in_refused"))
-    browser.press(f"#{act} button[value=approve]")
-    browser.shot("approved")
+    browser.press(f"#{approval} button[value=approve]")
+    browser.screenshot("approved")
     expect("refunded", staff.refunded(order), "60.00")
     copied = {"cookie": "; ".join(f"{cookie['name']}={cookie['value']}" for cookie in browser.driver.get_cookies())}
-    at_nodes = lambda: [demo.door("operator", node=node).ask("GET /operator/waiting", headers=copied).status for node in range(3)]
+    at_nodes = lambda: [demo.listener("operator", node=node).request("GET /operator/waiting", headers=copied).status for node in range(3)]
     expect("the copied cookie", at_nodes(), [200] * 3)
     browser.press("header button")
     expect("after signing out", at_nodes(), [401] * 3)
 
 
 def test_oidc_sign_in_refuses_unknown_accounts_and_forged_tokens(staff):
-    company, pages = staff.company, lambda: Pages(staff.demo.operator)
-    status = lambda *how: company.sign_in(pages(), "chen@example.com", *how)
-    expect("an account that is entered, also under a new key", [status(), status(({}, company.listed))], [200, 200])
-    expect("one that is not", company.sign_in(pages(), "eve@example.com"), 422)
+    oidc, pages = staff.oidc, lambda: PageClient(staff.demo.operator)
+    status = lambda *options: oidc.sign_in(pages(), "chen@example.com", *options)
+    expect("a registered account, also after a key rotation", [status(), status(({}, oidc.listed))], [200, 200])
+    expect("an unregistered account", oidc.sign_in(pages(), "eve@example.com"), 422)
     for claim, value in {"nonce": "x", "aud": "x", "iss": "https://x", "exp": 1}.items():
-        expect(f"another {claim}", status(({claim: value}, company.listed)), 422)
-    expect("another signature, another browser", [status(({}, company.unlisted)), status(None, pages())], [422, 422])
+        expect(f"another {claim}", status(({claim: value}, oidc.listed)), 422)
+    expect("an unpublished key, and a different browser", [status(({}, oidc.unlisted)), status(None, pages())], [422, 422])
 
 
 # --- The permission table and tokens ------------------------------------------------------------------------
@@ -337,40 +337,40 @@ def test_oidc_sign_in_refuses_unknown_accounts_and_forged_tokens(staff):
 def test_every_operation_follows_the_permission_table_for_every_caller(sale):
     """Changes are sent with a body that is not JSON, so a permitted request is recognizable and still has no effect."""
     demo = sale.demo
-    acts = {act["permission"]: act for act in json.loads(cli(demo.program, "acts --json")[1])}
-    paths = demo.public.must("GET /openapi.json")["paths"]
+    permissions = {entry["permission"]: entry for entry in json.loads(cli(demo.binary, "acts --json")[1])}
+    paths = demo.public.request_ok("GET /openapi.json")["paths"]
     operations = [(method.upper(), path, operation) for path, item in paths.items() for method, operation in item.items()]
-    homes = {person["roles"][0]: (name, province) for province in ("00", "44") for name, person in demo.ready["people"][province].items()}
-    # Its kinds in the table, its credential, the door of that, its province.
+    homes = {user["roles"][0]: (name, province) for province in ("00", "44") for name, user in demo.ready["people"][province].items()}
+    # Each caller: its kinds in the permission table, its credential, the listener for that credential, and its province.
     callers = [({role}, demo.session(*home), "operator", home[1]) for role, home in homes.items()]
     callers += [({"auditor", "token"}, demo.tokens["nightly"], "operator", "44"), (set(), None, None, "44")]
     callers += [({"subscriber"}, subscriber[2], "public", "44") for subscriber in (sale.owner, sale.other)]
     callers += [({"channel"}, demo.tokens["app"], "public", "44"), ({"channel", "agent"}, demo.tokens["counter"], "public", "44")]
 
-    def wanted(kinds, is_proved, rules):
+    def expected_results(kinds, is_authenticated, rules):
         if any("nobody" in rule["others"] for rule in rules):
-            return {"taken"} if is_proved or not kinds else {"taken", 401}
-        if not is_proved:
+            return {"admitted"} if is_authenticated or not kinds else {"admitted", 401}
+        if not is_authenticated:
             return {401}
-        # A token's decision is refused behind the door, by the state machine.
+        # A decision by a token passes the HTTP layer, and the state machine refuses it.
         rules = [rule for rule in rules if "token" not in kinds or not rule["needs_user"] or rule["permission"] == "act.decide"]
-        return {"taken"} if any(kinds & {*rule["initiators"], *rule["others"]} for rule in rules) else {403}
+        return {"admitted"} if any(kinds & {*rule["initiators"], *rule["others"]} for rule in rules) else {403}
 
     def cells(caller):
-        kinds, token, own_door, province = caller
-        doors = {name: demo.door(name, province, callers.index(caller) % 3) for name in ("public", "sp", "operator")}
-        for door in doors.values():
-            door.keep_alive = True
+        kinds, token, own_listener, province = caller
+        listeners = {name: demo.listener(name, province, callers.index(caller) % 3) for name in ("public", "sp", "operator")}
+        for listener in listeners.values():
+            listener.keep_alive = True
         for method, path, operation in operations:
-            row = LETTERS.get((path + "/").split("/")[2], "x") + f"20260101120000000-{province}-00001"
+            row = ID_PREFIXES.get((path + "/").split("/")[2], "x") + f"20260101120000000-{province}-00001"
             line = f"{method} " + re.sub(r"\{\w+\}", row, path.replace("{msisdn}", sale.owner[0]))
             line += f"?msisdn={sale.owner[0]}" if path == "/v1/texts" else ""
-            for name, door in doors.items():
-                status, code = code_of(door.ask(line, token, None if method == "GET" else "?"))
-                # A browser at the first page is sent to sign in.
-                got = "no route" if code == "unknown_route" else {401: 401, 303: 401, 403: 403, 500: 500}.get(status, "taken")
-                rules = [acts[act] for act in operation["x-mpss-act"]]
-                is_right = got in (wanted(kinds, name == own_door, rules) if name in operation["x-mpss-door"] else {"no route"})
+            for name, listener in listeners.items():
+                status, code = code_of(listener.request(line, token, None if method == "GET" else "?"))
+                # The start page redirects a browser to the sign-in page.
+                got = "no route" if code == "unknown_route" else {401: 401, 303: 401, 403: 403, 500: 500}.get(status, "admitted")
+                rules = [permissions[permission] for permission in operation["x-mpss-act"]]
+                is_right = got in (expected_results(kinds, name == own_listener, rules) if name in operation["x-mpss-door"] else {"no route"})
                 yield None if is_right else f"{kinds} {line} at {name}: {status} {code}"
 
     with ThreadPoolExecutor(len(callers)) as threads:
@@ -381,29 +381,29 @@ def test_every_operation_follows_the_permission_table_for_every_caller(sale):
 def test_tokens_are_restricted_revoked_and_rate_limited(sale):
     """Suspends a user, so it follows the test that needs a session of every role."""
     demo, line = sale.demo, "GET /v1/trial-balance"
-    make = lambda network: demo.by("cai", "PUT /v1/tokens/books", {"roles": ["finance"], "days": 1, "from": [network]})["secret"]
-    at_nodes = lambda token: [demo.door("operator", node=node).ask(line, token).status for node in range(3)]
+    make = lambda network: demo.request_as("cai", "PUT /v1/tokens/books", {"roles": ["finance"], "days": 1, "from": [network]})["secret"]
+    at_nodes = lambda token: [demo.listener("operator", node=node).request(line, token).status for node in range(3)]
     expect("from another network", at_nodes(make("10.44.9.0/24")), [401] * 3)
     token = make("127.0.0.0/8")
-    expect("from its own", at_nodes(token), [200] * 3)
-    demo.by("wei", "POST /v1/tokens/books/end")
-    expect("ended", at_nodes(token), [401] * 3)
+    expect("from the allowed network", at_nodes(token), [200] * 3)
+    demo.request_as("wei", "POST /v1/tokens/books/end")
+    expect("after revocation", at_nodes(token), [401] * 3)
     session = demo.session("jin")
-    demo.by("wei", "POST /v1/people/jin/suspend")
-    expect("a suspended person", at_nodes(session), [401] * 3)
+    demo.request_as("wei", "POST /v1/people/jin/suspend")
+    expect("a suspended user", at_nodes(session), [401] * 3)
     with ThreadPoolExecutor(20) as threads:
         headers = {"content-type": "application/json", "idempotency-key": "k"}
-        guess = lambda _: demo.operator.once("POST", "/v1/staff-sessions", {"name": "x", "password": "x", "code": "x"}, headers)
-        slowed = [answer for answer in threads.map(guess, range(20)) if answer.status == 429 and answer.headers["retry-after"]]
-    expect("guesses that are slowed down", bool(slowed), True)
+        guess = lambda _: demo.operator.request_once("POST", "/v1/staff-sessions", {"name": "x", "password": "x", "code": "x"}, headers)
+        throttled = [response for response in threads.map(guess, range(20)) if response.status == 429 and response.headers["retry-after"]]
+    expect("some password guesses are rate limited", bool(throttled), True)
 
 
 def test_clearing_command_finds_the_provinces_in_agreement(demo):
     others = ("00", "11", "51")
     tokens = ",".join(demo.ready["tokens"][province]["nightly"] for province in ("44", *others))
-    line = f"clearing --url {demo.operator.url} " + " ".join(f"--other {code}={demo.door('operator', code).url}" for code in others)
-    code, *said = cli(demo.program, line, MPSS_TOKEN=tokens, MPSS_CA=demo.ca)
-    expect(f"mpss clearing: {said}", code, 0)
+    line = f"clearing --url {demo.operator.url} " + " ".join(f"--other {code}={demo.listener('operator', code).url}" for code in others)
+    code, *output = cli(demo.binary, line, MPSS_TOKEN=tokens, MPSS_CA=demo.ca)
+    expect(f"mpss clearing: {output}", code, 0)
 
 
 # --- The audit log ------------------------------------------------------------------------------------------
@@ -425,7 +425,7 @@ def head_of(lines):
 
 
 class Audit:
-    """An export of the audit log of province 44: its `folder` and its `lines`."""
+    """An export of the audit log of province 44, with its `directory` and `lines`."""
 
     def __init__(self, demo):
         self.demo = demo
@@ -434,19 +434,19 @@ class Audit:
 
     def mpss(self, line):
         demo = self.demo
-        return cli(demo.program, line, MPSS_URL=demo.operator.url, MPSS_TOKEN=demo.tokens["nightly"], MPSS_CA=demo.ca)
+        return cli(demo.binary, line, MPSS_URL=demo.operator.url, MPSS_TOKEN=demo.tokens["nightly"], MPSS_CA=demo.ca)
 
     def verify(self):
-        return self.mpss(f"audit verify {self.folder} {self.witnesses}")
+        return self.mpss(f"audit verify {self.directory} {self.witnesses}")
 
     def export(self):
-        tries = itertools.count()
+        attempts = itertools.count()
 
         def cosigned():
-            self.folder = Path(f"export-{next(tries)}")
-            expect("mpss audit export", self.mpss(f"audit export {self.folder}")[::2], (0, ""))
+            self.directory = Path(f"export-{next(attempts)}")
+            expect("mpss audit export", self.mpss(f"audit export {self.directory}")[::2], (0, ""))
             # An export ends at the newest checkpoint, which may be older than the newest records.
-            self.lines = (self.folder / "lines.jsonl").read_bytes().splitlines()
+            self.lines = (self.directory / "lines.jsonl").read_bytes().splitlines()
             kinds = {(record["act"], record["outcome"]) for record in map(json.loads, self.lines)}
             return RECORD_KINDS <= kinds and len(self.lines) > 50 and self.verify()[0] == 0
 
@@ -457,10 +457,10 @@ class Audit:
 def audit(demo, sale):
     """Adds an audit record of each kind that the tests look for, and exports the log."""
     for _ in range(50):
-        demo.by("mei", f"GET /v1/subscribers/{sale.owner[0]}")
-    demo.operator.ask("PUT /v1/policy", demo.session("mei"), demo.by("cai", "GET /v1/policy"))
-    demo.operator.ask("POST /v1/staff-sessions", None, {"name": "lin", "password": "wrong", "code": "000000"})
-    demo.by("an", "PUT /v1/people/chen", {"roles": ["service_2"], "company_account": "chen@example.com"}, "bao")
+        demo.request_as("mei", f"GET /v1/subscribers/{sale.owner[0]}")
+    demo.operator.request("PUT /v1/policy", demo.session("mei"), demo.request_as("cai", "GET /v1/policy"))
+    demo.operator.request("POST /v1/staff-sessions", None, {"name": "lin", "password": "wrong", "code": "000000"})
+    demo.request_as("an", "PUT /v1/people/chen", {"roles": ["service_2"], "company_account": "chen@example.com"}, "bao")
     audit = Audit(demo)
     audit.export()
     return audit
@@ -470,11 +470,11 @@ def test_audit_export_is_canonical_masked_and_complete(audit):
     read = [json.loads(line) for line in audit.lines]
     canonical = [json.dumps(line, sort_keys=True, separators=(",", ":"), ensure_ascii=False).encode() for line in read]
     expect("canonical lines", canonical == audit.lines, True)
-    expect("lines with a whole number", [line for line in audit.lines if b'"1892200' in line], [])
+    expect("records with an unmasked phone number", [line for line in audit.lines if b'"1892200' in line], [])
     seen = {(line["act"], line["outcome"]) for line in read}
-    expect("kinds of lines that are missing", RECORD_KINDS - seen, set())
-    code, said, _ = audit.mpss(f"audit export part --from {read[40]['at']} --to {read[50]['at']}")
-    expect(f"a part: {said}", (code, "(n 1 to" in said), (0, False))
+    expect("missing kinds of record", RECORD_KINDS - seen, set())
+    code, output, _ = audit.mpss(f"audit export part --from {read[40]['at']} --to {read[50]['at']}")
+    expect(f"a partial export: {output}", (code, "(n 1 to" in output), (0, False))
 
 
 def test_witness_refuses_a_diverging_audit_log(audit):
@@ -482,21 +482,21 @@ def test_witness_refuses_a_diverging_audit_log(audit):
 
     demo = audit.demo
     key = Ed25519PrivateKey.from_private_bytes(bytes.fromhex(tomllib.loads((demo.data / "44-1.toml").read_text())["audit"]["key"]))
-    key_id = bytes.fromhex((audit.folder / "keys.pem").read_text().split("+")[1])
-    witness = demo.door("peer", "00", certificate=demo.stolen_certificate("44"))
+    key_id = bytes.fromhex((audit.directory / "keys.pem").read_text().split("+")[1])
+    witness = demo.listener("peer", "00", certificate=demo.stolen_certificate("44"))
 
-    def show(lines, after):
+    def submit(lines, after):
         signature = base64.b64encode(key_id + key.sign(head_of(lines).encode())).decode()
         note, leaves = f"{head_of(lines)}\n— 44.mpss.internal/audit {signature}\n", [root_of([line]).hex() for line in lines[after:]]
-        return witness.ask("POST /peer/v1/audit-checkpoints", None, {"checkpoint": note, "after": after, "leaves": leaves})
+        return witness.request("POST /peer/v1/audit-checkpoints", None, {"checkpoint": note, "after": after, "leaves": leaves})
 
     other = [b"{}"] + audit.lines[1:]
-    expect("one line changed", code_of(show(other, len(other))), (422, "another_history"))
+    expect("one line changed", code_of(submit(other, len(other))), (422, "another_history"))
     longer = other + [b"{}"] * 200
-    # The true log grows meanwhile, so the witness is asked how far it is.
-    until("a longer history is refused", TIMEOUT, lambda: show(longer, show(longer, len(longer)).body["size"]).status == 422)
-    demo.by("an", "POST /v1/witnessed/44/restart", None, "bao", "11")
-    metrics = demo.door("metrics", "00").must("GET /metrics").splitlines()
+    # The real log grows meanwhile, so the witness's current size is queried first.
+    until("a longer diverging log is refused", TIMEOUT, lambda: submit(longer, submit(longer, len(longer)).body["size"]).status == 422)
+    demo.request_as("an", "POST /v1/witnessed/44/restart", None, "bao", "11")
+    metrics = demo.listener("metrics", "00").request_ok("GET /metrics").splitlines()
     assert any(line.startswith("mpss_audit_histories_refused_total{") for line in metrics)
 
 
@@ -504,26 +504,26 @@ def test_audit_export_verifies_with_the_nodes_stopped(audit):
     from cryptography.hazmat.primitives.serialization import load_pem_public_key
 
     audit.demo.terminate()
-    head, signatures = (audit.folder / "checkpoints").read_text().split("\n\n")
+    head, signatures = (audit.directory / "checkpoints").read_text().split("\n\n")
     expect("the head by hashlib", head_of(audit.lines), head + "\n")
-    blocks = (audit.folder / "keys.pem").read_text().split("mpss.internal")[1:]
+    blocks = (audit.directory / "keys.pem").read_text().split("mpss.internal")[1:]
     for signature, block in zip(signatures.splitlines(), blocks, strict=True):
         load_pem_public_key(block.encode()).verify(base64.b64decode(signature.split()[2])[4:], f"{head}\n".encode())
     expect("exit code", audit.verify()[0], 0)
 
 
 def test_tampering_with_the_audit_export_is_found_with_its_line(audit):
-    """Removed, exchanged, added and truncated lines, and 100 flipped bits. This damages the export."""
-    lines, dice = audit.lines, random.Random(1)
+    """Removed, swapped, added and truncated lines, and 100 flipped bits. This damages the export."""
+    lines, rng = audit.lines, random.Random(1)
     cases = [(lines[:7] + lines[8:], 7), (lines[:7] + [lines[8], lines[7]] + lines[9:], 7), (lines[:7] + [b"{}"] + lines[7:], 7)]
     cases += [(lines + [b"{}"], len(lines)), (lines[:-10], len(lines) - 10)]
-    for place in dice.choices(range(len(lines)), k=100):
-        line = bytearray(lines[place])
-        line[dice.randrange(len(line))] ^= 1 << dice.randrange(8)
-        cases.append((lines[:place] + [line] + lines[place + 1 :], place))
-    for changed, place in cases:
-        (audit.folder / "lines.jsonl").write_bytes(b"\n".join(changed) + b"\n")
-        code, _, said = audit.verify()
-        expect(said, (code, f"line {place + 1} (" in said), (1, True))
-    (audit.folder / "proof").write_text("\n".join(["0", *(root_of([line]).hex() for line in changed)]))
-    expect("with a proof to match", "do not match the signed root" in audit.verify()[2], True)
+    for index in rng.choices(range(len(lines)), k=100):
+        line = bytearray(lines[index])
+        line[rng.randrange(len(line))] ^= 1 << rng.randrange(8)
+        cases.append((lines[:index] + [line] + lines[index + 1 :], index))
+    for changed, index in cases:
+        (audit.directory / "lines.jsonl").write_bytes(b"\n".join(changed) + b"\n")
+        code, _, output = audit.verify()
+        expect(output, (code, f"line {index + 1} (" in output), (1, True))
+    (audit.directory / "proof").write_text("\n".join(["0", *(root_of([line]).hex() for line in changed)]))
+    expect("with a matching forged proof", "do not match the signed root" in audit.verify()[2], True)

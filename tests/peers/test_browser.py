@@ -27,45 +27,45 @@ def on_every_screen(width_in_ci):
 class Site:
     """The portals of one province, with products on sale."""
 
-    def __init__(self, nation, folder, shots):
-        self.nation, self.folder, self.shots = nation, folder, shots
+    def __init__(self, nation, directory, screenshots):
+        self.nation, self.directory, self.screenshots = nation, directory, screenshots
         self.portal = nation.urls["portals"][HERE][0]
         self.staff = nation.urls["provinces"][HERE][0]
         self.sms = nation.urls["simulators"]["sms"]
-        self.numbers = iter(nation.number_of(HERE, 20))
-        self.sp = nation.must(
+        self.numbers = iter(nation.numbers_of(HERE, 20))
+        self.sp = nation.request_ok(
             "POST",
             "/v1/sps",
             {"name": "珠江彩票", "notice_url": f"{nation.urls['simulators']['sp']}/sps/browser/notices"},
         )["sp_id"]
-        self.goods = self.product("双色球 <b>", "lottery", "local")
+        self.lottery = self.product("双色球 <b>", "lottery", "local")
         self.roaming = self.product("羊城一日游", "ticketing", "roaming")
         self.bills = self.product("水费", "bill_payment", "local", "500.00")
 
     def product(self, title, application, scope, price="2.00"):
         body = {"sp_id": self.sp, "title": title, "application": application, "scope": scope, "price": price}
-        product = self.nation.must("POST", "/v1/products", body)["product_id"]
-        self.nation.must("POST", f"/v1/products/{product}/review", {"decision": "approve"})
-        self.nation.must("POST", f"/v1/products/{product}/publish", {})
+        product = self.nation.request_ok("POST", "/v1/products", body)["product_id"]
+        self.nation.request_ok("POST", f"/v1/products/{product}/review", {"decision": "approve"})
+        self.nation.request_ok("POST", f"/v1/products/{product}/publish", {})
         return product
 
     def subscriber(self, msisdn, language):
         body = {"msisdn": msisdn, "kind": "virtual", "payment_password": PASSWORD, "language": language}
-        account = self.nation.must("POST", "/v1/accounts", body)["account_id"]
-        topped = {"method": "cash", "amount": "100.00"}
-        self.nation.must("POST", f"/v1/accounts/{account}/top-ups", topped)
+        account = self.nation.request_ok("POST", "/v1/accounts", body)["account_id"]
+        top_up = {"method": "cash", "amount": "100.00"}
+        self.nation.request_ok("POST", f"/v1/accounts/{account}/top-ups", top_up)
         return account
 
-    def browser(self, ending, width, height, language):
-        browser = Browser(self.folder, width, height, language, self.shots)
-        ending.callback(browser.end)
+    def browser(self, stack, width, height, language):
+        browser = Browser(self.directory, width, height, language, self.screenshots)
+        stack.callback(browser.close)
         return browser
 
     def sign_in(self, browser, msisdn):
         browser.open(f"{self.portal}/sign-in")
         browser.fill("form[action='/sign-in']", msisdn=msisdn, payment_password=PASSWORD)
         browser.press("form[action='/sign-in'] button")
-        browser.says(msisdn)
+        browser.wait_for_text(msisdn)
 
     def buy(self, browser, product, **fields):
         browser.open(f"{self.portal}/goods/{product}")
@@ -73,25 +73,25 @@ class Site:
         browser.fill(form, payment_password=PASSWORD, **fields)
         browser.press(f"{form} button")
 
-    def texts(self, msisdn):
-        with urllib.request.urlopen(f"{self.sms}/simulator/sms/{msisdn}", timeout=TIMEOUT) as answer:
-            return [text["text"] for text in json.load(answer)["texts"]]
+    def sms_texts(self, msisdn):
+        with urllib.request.urlopen(f"{self.sms}/simulator/sms/{msisdn}", timeout=TIMEOUT) as response:
+            return [text["text"] for text in json.load(response)["texts"]]
 
-    def becomes(self, browser, order, status):
-        def there():
+    def wait_for_status(self, browser, order, status):
+        def has_status():
             browser.open(f"{self.portal}/orders/{order}")
             return browser.attribute(".status", "data-status") == status
 
-        until(f"the page of {order} says {status}", TIMEOUT, there)
+        until(f"the page of {order} shows {status}", TIMEOUT, has_status)
 
-    def by_name(self, browser, name):
+    def sign_in_staff(self, browser, name):
         """Signs a built-in staff user in with one click."""
         browser.open(f"{self.staff}/operator/sign-in")
         browser.press(f"form:has([name=built_in][value={name}]) button")
-        browser.says(name)
+        browser.wait_for_text(name)
 
-    def waiting(self, title):
-        found = self.nation.must("GET", "/v1/products?status=in_review&limit=500")["products"]
+    def product_in_review(self, title):
+        found = self.nation.request_ok("GET", "/v1/products?status=in_review&limit=500")["products"]
         return next(one["product_id"] for one in found if one["title"] == title)
 
 
@@ -105,59 +105,59 @@ def site(mpss, workdir, screenshots):
 def test_subscriber_buys_freezes_and_unfreezes(site, width, height, language):
     msisdn = next(site.numbers)
     account = site.subscriber(msisdn, language)
-    with contextlib.ExitStack() as ending:
-        browser = site.browser(ending, width, height, language)
+    with contextlib.ExitStack() as stack:
+        browser = site.browser(stack, width, height, language)
         browser.open(f"{site.portal}/")
-        browser.shot("front")
+        browser.screenshot("front")
         expect("the language", browser.attribute("html", "lang")[:2], language)
         site.sign_in(browser, msisdn)
         browser.open(f"{site.portal}/")
-        browser.says("双色球 <b>")
-        browser.shot("catalogue")
+        browser.wait_for_text("双色球 <b>")
+        browser.screenshot("catalogue")
         browser.follow("双色球")
-        browser.shot("goods")
-        site.buy(browser, site.goods)
+        browser.screenshot("product")
+        site.buy(browser, site.lottery)
         order = browser.driver.current_url.split("/orders/")[-1]
-        expect("the address shows an order", order[:1], "O")
-        site.becomes(browser, order, "delivered")
-        browser.shot("bought")
-        told = lambda: any("2.00" in text and "双色球" in text for text in site.texts(msisdn))
-        until("the text has come", TIMEOUT, told)
+        expect("the URL is that of an order", order[:1], "O")
+        site.wait_for_status(browser, order, "delivered")
+        browser.screenshot("bought")
+        sms_arrived = lambda: any("2.00" in text and "双色球" in text for text in site.sms_texts(msisdn))
+        until("the SMS arrives", TIMEOUT, sms_arrived)
         browser.open(f"{site.sms}/simulator/sms/{msisdn}/handset")
-        browser.says("双色球")
-        browser.shot("handset")
+        browser.wait_for_text("双色球")
+        browser.screenshot("handset")
         browser.origins.discard(site.sms)
         browser.open(f"{site.portal}/texts")
-        browser.shot("texts")
+        browser.screenshot("sms")
         browser.open(f"{site.portal}/accounts/{account}")
-        browser.says("-¥2.00")
+        browser.wait_for_text("-¥2.00")
         browser.one(f"a[href='/orders/{order}']")
-        browser.shot("statement")
+        browser.screenshot("statement")
         browser.open(f"{site.portal}/orders")
         browser.one(f"a[href='/orders/{order}']")
-        browser.shot("orders")
+        browser.screenshot("orders")
         browser.open(f"{site.portal}/accounts")
-        browser.says("98.00")
+        browser.wait_for_text("98.00")
         freeze = f"form[action='/accounts/{account}/freeze']"
-        browser.opens(freeze)
+        browser.expand(freeze)
         browser.fill(freeze, payment_password=PASSWORD)
         browser.press(f"{freeze} button")
         browser.open(f"{site.portal}/accounts")
         browser.one(f"form[action='/accounts/{account}/thaw']")
-        browser.shot("frozen")
-        site.buy(browser, site.goods)
-        browser.is_refused("account_frozen")
-        browser.shot("refused")
-        balance = site.nation.must("GET", f"/v1/accounts/{account}")["balance"]
+        browser.screenshot("frozen")
+        site.buy(browser, site.lottery)
+        browser.expect_refusal("account_frozen")
+        browser.screenshot("refused")
+        balance = site.nation.request_ok("GET", f"/v1/accounts/{account}")["balance"]
         expect("the balance after the refusal", balance, "98.00")
         browser.open(f"{site.portal}/accounts")
-        thaw = f"form[action='/accounts/{account}/thaw']"
-        browser.opens(thaw)
-        browser.fill(thaw, payment_password=PASSWORD)
-        browser.press(f"{thaw} button")
+        unfreeze = f"form[action='/accounts/{account}/thaw']"
+        browser.expand(unfreeze)
+        browser.fill(unfreeze, payment_password=PASSWORD)
+        browser.press(f"{unfreeze} button")
         browser.open(f"{site.portal}/accounts")
         browser.one(freeze)
-        expect("what was asked for", browser.origins, {site.portal})
+        expect("the requested origins", browser.origins, {site.portal})
         for cookie in browser.driver.get_cookies():
             flags = (cookie["httpOnly"], cookie.get("sameSite"))
             expect(f"the flags of {cookie['name']}", flags, (True, "Strict"))
@@ -167,47 +167,47 @@ def test_subscriber_buys_freezes_and_unfreezes(site, width, height, language):
 def test_new_subscriber_receives_money_pays_a_bill_and_shows_a_code(site, width, height, language):
     friend, msisdn = next(site.numbers), next(site.numbers)
     site.subscriber(friend, language)
-    with contextlib.ExitStack() as ending:
-        browser = site.browser(ending, width, height, language)
+    with contextlib.ExitStack() as stack:
+        browser = site.browser(stack, width, height, language)
         browser.open(f"{site.portal}/open")
-        browser.shot("open")
-        words = browser.attribute("a[href^='sms:']", "href").split("?body=")[1].replace("%20", " ")
+        browser.screenshot("open")
+        command = browser.attribute("a[href^='sms:']", "href").split("?body=")[1].replace("%20", " ")
         handset = f"{site.sms}/simulator/sms/{msisdn}/handset"
         browser.open(handset)
-        browser.fill("form", text=words + PASSWORD)
+        browser.fill("form", text=command + PASSWORD)
         browser.press("form button")
         browser.one("ol li")
         site.sign_in(browser, friend)
         browser.open(f"{site.portal}/transfer")
         browser.fill("form[action='/transfer']", payee_msisdn=msisdn, amount="60")
         browser.press("form[action='/transfer'] button")
-        browser.says("¥60.00")
-        browser.shot("transfer")
+        browser.wait_for_text("¥60.00")
+        browser.screenshot("transfer")
         browser.fill("form[method=post][action='/transfer']", payment_password=PASSWORD)
         browser.press("form[method=post][action='/transfer'] button")
-        until("it has arrived", TIMEOUT, lambda: browser.attribute(".status", "data-status") == "completed")
-        browser.shot("transferred")
+        until("the transfer is completed", TIMEOUT, lambda: browser.attribute(".status", "data-status") == "completed")
+        browser.screenshot("transferred")
         browser.press("form[action='/sign-out'] button")
         site.sign_in(browser, msisdn)
         browser.open(f"{site.portal}/")
-        browser.says("¥60.00")
+        browser.wait_for_text("¥60.00")
         browser.open(f"{site.portal}/goods/{site.bills}")
         browser.fill("form[method=get]", bill=f"E-{width}")
         browser.press("form[method=get] button")
-        browser.shot("bill")
+        browser.screenshot("bill")
         due = browser.one("input[name=bill_amount]").get_attribute("value")
         form = f"form[action='/goods/{site.bills}/buy']"
         browser.fill(form, payment_password=PASSWORD)
         browser.press(f"{form} button")
-        site.becomes(browser, browser.driver.current_url.split("/orders/")[-1], "delivered")
-        browser.says(due)
-        browser.shot("bill-paid")
+        site.wait_for_status(browser, browser.driver.current_url.split("/orders/")[-1], "delivered")
+        browser.wait_for_text(due)
+        browser.screenshot("bill-paid")
         browser.open(f"{site.portal}/pay-code")
         browser.fill("form[action='/pay-code']", amount="5.00", payment_password=PASSWORD)
         browser.press("form[action='/pay-code'] button")
         digits = browser.one(".code b").text.replace(" ", "")
         expect("the payment code as a scanner reads it", browser.scanned(), [digits])
-        browser.shot("pay-code")
+        browser.screenshot("pay-code")
 
 
 @on_every_screen(width_in_ci=1440)
@@ -215,151 +215,151 @@ def test_product_is_uploaded_approved_bought_refunded_and_suspended(site, width,
     title = f"日票 {width} & <i>"
     msisdn = next(site.numbers)
     site.subscriber(msisdn, language)
-    with contextlib.ExitStack() as ending:
-        seller = site.browser(ending, width, height, language)
-        site.by_name(seller, "zhu")
+    with contextlib.ExitStack() as stack:
+        seller = site.browser(stack, width, height, language)
+        site.sign_in_staff(seller, "zhu")
         seller.open(f"{site.staff}/sp/upload")
         seller.fill("form[action='/sp/goods']", title=title, price="3.00")
         seller.choose("form[action='/sp/goods'] [name=application]", "ticketing")
         seller.press("form[action='/sp/goods'] button")
         seller.open(f"{site.staff}/sp")
-        seller.says(title)
-        seller.shot("sp-goods")
-        reviewer = site.browser(ending, width, height, language)
-        site.by_name(reviewer, "lin")
+        seller.wait_for_text(title)
+        seller.screenshot("sp-products")
+        reviewer = site.browser(stack, width, height, language)
+        site.sign_in_staff(reviewer, "lin")
         reviewer.open(f"{site.staff}/desk")
-        reviewer.shot("desk")
-        product = site.waiting(title)
+        reviewer.screenshot("review")
+        product = site.product_in_review(title)
         reviewer.press(f"form[action='/desk/goods/{product}/review'] button[value=approve]")
         reviewer.open(f"{site.staff}/desk?list=approved&q={width}")
         reviewer.press(f"form[action='/desk/goods/{product}/publish'] button")
         reviewer.open(f"{site.staff}/desk?list=published")
         reviewer.one(f"form[action='/desk/goods/{product}/withdraw']")
-        buyer = site.browser(ending, width, height, language)
+        buyer = site.browser(stack, width, height, language)
         site.sign_in(buyer, msisdn)
         site.buy(buyer, product)
         order = buyer.driver.current_url.split("/orders/")[-1]
-        site.becomes(buyer, order, "delivered")
-        buyer.shot("ticket")
+        site.wait_for_status(buyer, order, "delivered")
+        buyer.screenshot("ticket")
         expect("the ticket as a scanner reads it", buyer.scanned(), [buyer.one(".code b").text])
         seller.open(f"{site.staff}/sp/orders")
-        seller.says(order)
-        seller.shot("sp-orders")
+        seller.wait_for_text(order)
+        seller.screenshot("sp-orders")
         seller.open(f"{site.staff}/sp/orders/{order}")
         refund = f"form[action='/sp/orders/{order}/refund']"
-        seller.opens(refund)
+        seller.expand(refund)
         seller.fill(refund, amount="1.00", reason="half a day")
         seller.press(f"{refund} button")
-        # A ticket is given back whole or not at all.
-        seller.is_refused("whole_pieces_only")
+        # A ticket cannot be refunded in part.
+        seller.expect_refusal("whole_pieces_only")
         seller.fill(refund, amount="3.00", reason="it rained")
-        seller.shot("sp-refund")
+        seller.screenshot("sp-refund")
         seller.press(f"{refund} button")
-        refunded = lambda: site.nation.must("GET", f"/v1/orders/{order}")["status"] == "refunded"
+        refunded = lambda: site.nation.request_ok("GET", f"/v1/orders/{order}")["status"] == "refunded"
         until("the order is refunded", TIMEOUT, refunded)
         seller.open(f"{site.staff}/sp/settlement")
-        seller.shot("settlement")
+        seller.screenshot("settlement")
         seller.open(f"{site.staff}/sp/keys")
         seller.open(f"{site.staff}/desk")
         if seller.find("form[action^='/desk']"):
-            raise CheckFailed("the reviewer's desk is shown to an SP")
+            raise CheckFailed("the review console is shown to an SP")
         reviewer.open(f"{site.staff}/desk/applications")
         reviewer.open(f"{site.staff}/desk/sps")
-        reviewer.shot("sps")
-        sp = site.nation.must("GET", f"/v1/products/{product}")["sp_id"]
+        reviewer.screenshot("sps")
+        sp = site.nation.request_ok("GET", f"/v1/products/{product}")["sp_id"]
         suspend = f"form[action='/desk/sps/{sp}/suspend']"
-        reviewer.opens(suspend)
+        reviewer.expand(suspend)
         reviewer.press(f"{suspend} button")
         buyer.open(f"{site.portal}/")
         if title in buyer.text():
-            raise CheckFailed("the goods of a suspended SP are still shown")
+            raise CheckFailed("the products of a suspended SP are still shown")
         reviewer.open(f"{site.staff}/desk/sps")
         reviewer.press(f"form[action='/desk/sps/{sp}/resume'] button")
-        reviewer.is_refused("awaits_approval")
+        reviewer.expect_refusal("awaits_approval")
         for browser, origin in ((seller, site.staff), (reviewer, site.staff), (buyer, site.portal)):
-            expect("what was asked for", browser.origins, {origin})
+            expect("the requested origins", browser.origins, {origin})
 
 
 def test_roaming_subscriber_buys_with_number_and_password(site):
-    msisdn = site.nation.number_of(AWAY, 1)[0]
+    msisdn = site.nation.numbers_of(AWAY, 1)[0]
     opened = {"msisdn": msisdn, "kind": "virtual", "payment_password": PASSWORD}
-    account = site.nation.must("POST", "/v1/accounts", opened, AWAY)["account_id"]
-    topped = {"method": "cash", "amount": "100.00"}
-    site.nation.must("POST", f"/v1/accounts/{account}/top-ups", topped, AWAY)
-    with contextlib.ExitStack() as ending:
-        browser = site.browser(ending, 390, 844, "zh")
+    account = site.nation.request_ok("POST", "/v1/accounts", opened, AWAY)["account_id"]
+    top_up = {"method": "cash", "amount": "100.00"}
+    site.nation.request_ok("POST", f"/v1/accounts/{account}/top-ups", top_up, AWAY)
+    with contextlib.ExitStack() as stack:
+        browser = site.browser(stack, 390, 844, "zh")
         browser.open(f"{site.portal}/?number={msisdn}")
-        browser.says("羊城一日游")
-        browser.shot("visitor")
+        browser.wait_for_text("羊城一日游")
+        browser.screenshot("visitor")
         browser.follow("羊城一日游")
         form = f"form[action='/goods/{site.roaming}/buy']"
         browser.fill(form, payment_password=PASSWORD)
         browser.press(f"{form} button")
         until(
-            "it is paid at home",
+            "the account in the home province is debited",
             TIMEOUT,
-            lambda: site.nation.must("GET", f"/v1/accounts/{account}", province=AWAY)["balance"] == "98.00",
+            lambda: site.nation.request_ok("GET", f"/v1/accounts/{account}", province=AWAY)["balance"] == "98.00",
         )
-        browser.shot("visitor-bought")
+        browser.screenshot("visitor-bought")
 
 
 def test_maker_writes_off_a_difference_and_checker_approves(site):
     """Also checks that every finance page fits the screen."""
-    with contextlib.ExitStack() as ending:
+    with contextlib.ExitStack() as stack:
         party = f"sp:{site.sp}"
         terms = {"authority": "theirs", "approval_from_fen": 1}
-        site.nation.must("PUT", f"/v1/agreements/{party}", terms, token="dev-finance")
-        maker, checker = site.browser(ending, 240, 320, "zh"), site.browser(ending, 1440, 900, "en")
-        site.by_name(maker, "cai")
-        site.by_name(checker, "jin")
+        site.nation.request_ok("PUT", f"/v1/agreements/{party}", terms, token="dev-finance")
+        maker, checker = site.browser(stack, 240, 320, "zh"), site.browser(stack, 1440, 900, "en")
+        site.sign_in_staff(maker, "cai")
+        site.sign_in_staff(checker, "jin")
         checker.open(f"{site.staff}/operator/waiting")
         checker.press("button[value=approve]")
 
-        day = site.nation.must("GET", f"/v1/agreements/{party}")["valid_from"]
+        day = site.nation.request_ok("GET", f"/v1/agreements/{party}")["valid_from"]
         lines = [
             "line,kind,our_id,their_id,time,amount_fen,fee_fen,status,day",
             f"1,sale,,stranger,{day}T00:00:00+08:00,566,0,done,{day}",
             f"2,total,{party},,{day}T00:00:00+08:00,566,0,done,{day}",
         ]
-        path = os.path.join(site.folder, "theirs.csv")
+        path = os.path.join(site.directory, "theirs.csv")
         with open(path, "w", encoding="utf-8") as file:
             file.write("\n".join(lines) + "\n")
         form = "form[action='/finance/upload']"
         maker.choose(f"{form} [name=counterparty]", party)
-        # A date is typed in another order in each locale; the driver's script is not the page's.
+        # The order of a date's parts depends on the locale, so WebDriver sets the value. This works with JavaScript disabled.
         maker.driver.execute_script("arguments[0].value = arguments[1]", maker.one(f"{form} [name=day]"), day)
         maker.one(f"{form} [name=file]").send_keys(path)
         maker.press(f"{form} button")
-        until("the run has its classes", TIMEOUT, lambda: "长款" in maker.text())
-        maker.shot("finance-run")
+        until("the run shows its differences", TIMEOUT, lambda: "长款" in maker.text())
+        maker.screenshot("finance-run")
         maker.follow("长款")
         maker.follow("长款")
         maker.press("[name=way][value=write_off]")
         maker.fill("form.sheet", note="小额核销")
-        maker.shot("finance-difference")
+        maker.screenshot("finance-difference")
         maker.press("form.sheet button")
-        maker.says("须由他人复核")
+        maker.wait_for_text("须由他人复核")
         checker.open(f"{site.staff}/operator/waiting")
-        checker.says("¥5.66")
+        checker.wait_for_text("¥5.66")
         checker.press("button[value=approve]")
-        checker.says("Nothing is awaiting approval")
+        checker.wait_for_text("Nothing is awaiting approval")
 
         for browser in (maker, checker):
             pages = [link.get_attribute("href") for link in browser.find("nav a")]
             for page in pages:
                 browser.open(page)
-                browser.shot(page.rsplit("/", 1)[-1])
-            expect("what was asked for", browser.origins, {site.staff})
+                browser.screenshot(page.rsplit("/", 1)[-1])
+            expect("the requested origins", browser.origins, {site.staff})
 
 
 def test_five_wrong_passwords_lock_the_account(site):
     msisdn = next(site.numbers)
     site.subscriber(msisdn, "en")
-    with contextlib.ExitStack() as ending:
-        browser = site.browser(ending, 390, 844, "en")
+    with contextlib.ExitStack() as stack:
+        browser = site.browser(stack, 390, 844, "en")
         for password in ("111999", "222888", "333777", "444666", "555444", PASSWORD):
             browser.open(f"{site.portal}/sign-in")
             browser.fill("form[action='/sign-in']", msisdn=msisdn, payment_password=password)
             browser.press("form[action='/sign-in'] button")
-        browser.is_refused("password_locked")
-        browser.shot("locked")
+        browser.expect_refusal("password_locked")
+        browser.screenshot("locked")

@@ -8,23 +8,23 @@ exactly once, and nothing else may.
 import pytest
 
 from support.checks import CheckFailed, expect
-from support.sms_day import SOURCE, Centre, Country, Subscriber, as_expected, open_shop, run_day, settle
+from support.sms_day import SOURCE, SmsGateway, SmsCluster, Subscriber, expect_handsets, create_products, run_day, drain
 
 SUBSCRIBERS = 63
 NUMBER, SECRET = "35100144", "between-us"
-# Shares of its answers that are lost, before and after it has taken the text, and what else it does.
-BAD_DAY = {"lostBefore": 0.1, "lostAfter": 0.1, "busy": 0.03, "repeated": 0.15, "off": 0.4, "silent": 0.05}
-GOOD_DAY = {"lostBefore": 0, "lostAfter": 0, "busy": 0}
+# Probability of each fault. A response can be lost before or after the ISAG has accepted the SMS.
+FAULTS = {"lostBefore": 0.1, "lostAfter": 0.1, "busy": 0.03, "repeated": 0.15, "off": 0.4, "silent": 0.05}
+NO_FAULTS = {"lostBefore": 0, "lostAfter": 0, "busy": 0}
 
 
 @pytest.fixture(scope="module")
-def country(mpss, workdir):
-    with Centre("isag.js", NUMBER, SECRET) as centre:
+def cluster(mpss, workdir):
+    with SmsGateway("isag.js", NUMBER, SECRET) as gateway:
 
         def settings(cluster, number):
             return {
                 "smpp.receipt_overdue_ms": 12_000,
-                "isag_texts.url": f"http://127.0.0.1:{centre.ports['sms']}/SendSms",
+                "isag_texts.url": f"http://127.0.0.1:{gateway.ports['sms']}/SendSms",
                 "isag_texts.sp_number": NUMBER,
                 "isag_texts.secret": SECRET,
                 "isag_texts.source": SOURCE,
@@ -32,39 +32,39 @@ def country(mpss, workdir):
                 "isag_texts.answer_deadline_ms": 1_500,
             }
 
-        with Country(mpss, workdir, centre, settings) as country:
-            yield country
+        with SmsCluster(mpss, workdir, gateway, settings) as cluster:
+            yield cluster
 
 
 @pytest.fixture(scope="module")
-def wsdl_loaded(country):
-    country.centre.ask("PUT", "/nodes", {"urls": [f"http://{node}" for node in country.nodes]})
+def wsdl_loaded(cluster):
+    cluster.gateway.request("PUT", "/nodes", {"urls": [f"http://{node}" for node in cluster.nodes]})
 
 
 @pytest.fixture(scope="module")
-def failing(country, subscribers):
+def failing(cluster, subscribers):
     """A number whose handset accepts no SMS, with the content of its receipts."""
-    country.centre.ask("PUT", "/failing", {"number": subscribers[5].msisdn})
-    return {subscribers[5].msisdn: {"said": "DeliveryImpossible"}}
+    cluster.gateway.request("PUT", "/failing", {"number": subscribers[5].msisdn})
+    return {subscribers[5].msisdn: {"reason": "DeliveryImpossible"}}
 
 
 @pytest.fixture(scope="module")
-def day(country, wsdl_loaded, subscribers, failing):
-    country.centre.behaves(BAD_DAY)
-    run_day(country, subscribers)
+def day(cluster, wsdl_loaded, subscribers, failing):
+    cluster.gateway.set_faults(FAULTS)
+    run_day(cluster, subscribers)
 
 
 @pytest.fixture(scope="module")
-def subscribers(country):
-    product = open_shop(country)
-    return [Subscriber(country, number, product) for number in range(1, SUBSCRIBERS + 1)]
+def subscribers(cluster):
+    product = create_products(cluster)
+    return [Subscriber(cluster, number, product) for number in range(1, SUBSCRIBERS + 1)]
 
 
 @pytest.fixture(scope="module")
-def seen(country, day):
-    """What the gateway and its handsets have seen when every SMS has a final status."""
-    country.centre.behaves(GOOD_DAY)
-    return settle(country)
+def gateway_state(cluster, day):
+    """The state of the gateway and its handsets once every SMS has a final status."""
+    cluster.gateway.set_faults(NO_FAULTS)
+    return drain(cluster)
 
 
 def test_isag_builds_server_and_clients_from_the_wsdl(wsdl_loaded):
@@ -75,52 +75,52 @@ def test_day_with_faults_and_a_killed_leader_completes(day):
     """The fixture checks each subscriber's steps."""
 
 
-@pytest.mark.usefixtures("seen")
-def test_every_sms_reaches_a_known_final_status(country):
-    totals = country.totals()
+@pytest.mark.usefixtures("gateway_state")
+def test_every_sms_reaches_a_known_final_status(cluster):
+    totals = cluster.totals()
     assert (totals["unknown"], totals["waiting"], totals["sending"], totals["sent"]) == (0, 0, 0, 0)
 
 
-def test_isag_injected_every_fault_and_received_valid_requests(country, seen):
-    counts = seen["counts"]
-    for what in ("lostBefore", "lostAfter", "busy", "known", "receiptsAgain", "wordsAgain", "queries"):
+def test_isag_injected_every_fault_and_received_valid_requests(cluster, gateway_state):
+    counts = gateway_state["counts"]
+    for what in ("lostBefore", "lostAfter", "busy", "known", "receiptsAgain", "inboundAgain", "queries"):
         if not counts[what]:
-            raise CheckFailed(f"the ISAG was too kind: {what} never happened")
-    expect("headers that did not prove us", counts["wrongHeaders"], 0)
-    expect("texts that it could not read", counts["refused"], 0)
-    expect("our number", seen["senders"], [SOURCE])
-    known = {f"http://{node}/isag/services/SmsNotification" for node in country.nodes}
-    expect("endpoints that are no node's", set(seen["endpoints"]) - known, set())
+            raise CheckFailed(f"the ISAG never injected the fault {what}")
+    expect("requests that failed authentication", counts["wrongHeaders"], 0)
+    expect("malformed SMS requests", counts["refused"], 0)
+    expect("the sender number", gateway_state["senders"], [SOURCE])
+    known = {f"http://{node}/isag/services/SmsNotification" for node in cluster.nodes}
+    expect("receipt endpoints that belong to no node", set(gateway_state["endpoints"]) - known, set())
 
 
-def test_every_sms_in_the_audit_arrives_exactly_once(country, subscribers, failing, seen):
+def test_every_sms_in_the_audit_arrives_exactly_once(cluster, subscribers, failing, gateway_state):
     listed = {}
     for one in subscribers:
-        for text in country.audit(one.msisdn)["texts"]:
-            wanted = "failed" if one.msisdn in failing else "delivered"
-            expect(f"text {text['text_id']}", text["status"], wanted)
-            if wanted == "failed":
-                expect("the reason", text["reason"], failing[one.msisdn]["said"])
+        for sms in cluster.audit(one.msisdn)["texts"]:
+            expected = "failed" if one.msisdn in failing else "delivered"
+            expect(f"SMS {sms['text_id']}", sms["status"], expected)
+            if expected == "failed":
+                expect("the reason", sms["reason"], failing[one.msisdn]["reason"])
                 continue
-            [message] = text["messages"]
+            [message] = sms["messages"]
             if message["message_id"] in listed:
                 raise CheckFailed(f"{message['message_id']} is listed twice")
             listed[message["message_id"]] = one.msisdn
     extra = []
-    for msisdn, texts in seen["handsets"].items():
-        for text in texts:
-            names = [name for name in (text["id"], text["correlator"]) if listed.get(name) == msisdn]
+    for msisdn, messages in gateway_state["handsets"].items():
+        for sms in messages:
+            names = [name for name in (sms["id"], sms["correlator"]) if listed.get(name) == msisdn]
             if len(names) != 1:
-                extra.append((msisdn, text["correlator"]))
+                extra.append((msisdn, sms["correlator"]))
                 continue
             del listed[names[0]]
-    expect("texts on handsets that the audit does not have, or twice", extra, [])
-    expect("texts of the audit that are on no handset", listed, {})
+    expect("SMS on handsets that are duplicated or not in the audit", extra, [])
+    expect("SMS in the audit that are on no handset", listed, {})
 
 
-def test_handsets_show_the_expected_sms(subscribers, failing, seen):
-    as_expected(subscribers, failing, seen)
+def test_handsets_show_the_expected_sms(subscribers, failing, gateway_state):
+    expect_handsets(subscribers, failing, gateway_state)
 
 
-def test_processes_exit_cleanly_on_sigterm(country):
-    assert country.terminate_all() == {}
+def test_processes_exit_cleanly_on_sigterm(cluster):
+    assert cluster.terminate_all() == {}

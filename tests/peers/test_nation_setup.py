@@ -7,8 +7,8 @@ from pathlib import Path
 
 from support.checks import TIMEOUT, expect, until
 from support.processes import FIRST_PORT, reserve_network
-from support.secure_demo import Door, cli, code_of
-from support.tls_nation import AT_ROOT, DOOR, SETTINGS, Node
+from support.secure_demo import ListenerClient, cli, code_of
+from support.tls_nation import ROOT_OPTIONS, HTTP_SETTINGS, SETTINGS, Node
 
 CODES = ["00", "11", "44", "51"]
 
@@ -20,9 +20,9 @@ def test_documented_commands_set_up_and_change_a_nation(request, mpss):
     nodes = {code: [Node(code, number, host) for number, host in enumerate(hosts[code], 1)] for code in CODES}
 
     def run(line):
-        code, *said = cli(mpss, line, "y\n" * len(CODES))
-        expect(f"mpss {line}: {said}", code, 0)
-        return said[0]
+        code, *output = cli(mpss, line, "y\n" * len(CODES))
+        expect(f"mpss {line}: {output}", code, 0)
+        return output[0]
 
     def start(node, **more):
         node.start(mpss, {"MPSS__NATION__DIRECTORY_MS": "500", "MPSS__DOOR__CHANNEL_CERTIFICATE": "optional"} | more)
@@ -32,38 +32,38 @@ def test_documented_commands_set_up_and_change_a_nation(request, mpss):
         for node in sum((nodes[code] for code in codes), []):
             node.kill()
 
-    def check_says(words):
-        until(f"mpss check nation: {words}", TIMEOUT, lambda: words in " ".join(cli(mpss, "check nation --config 44/node-1.toml")[1:]))
+    def wait_for_check_output(text):
+        until(f"mpss check nation: {text}", TIMEOUT, lambda: text in " ".join(cli(mpss, "check nation --config 44/node-1.toml")[1:]))
 
     Path("passphrase").write_text("correct horse battery staple\n")
-    run(f"ca init --nation 中国电信 {AT_ROOT}")
+    run(f"ca init --nation 中国电信 {ROOT_OPTIONS}")
     for code in CODES:
         run(f"init {code} --province {code} --port {port} --nodes {','.join(hosts[code])} --national {hosts['00'][0]}")
         Path(f"{code}.request").write_text(Path(f"{code}/tls/{code}.request").read_text())
-    root = run(f"ca sign {' '.join(code + '.request' for code in CODES)} {AT_ROOT}").split()[-1]
+    root = run(f"ca sign {' '.join(code + '.request' for code in CODES)} {ROOT_OPTIONS}").split()[-1]
     for code in CODES:
         for node, host in zip(nodes[code], hosts[code]):
             config = Path(node.config)
             shutil.copytree(f"{code}/tls", f"etc-{host}/tls")
-            config.write_text(config.read_text().replace("/etc/mpss", f"etc-{host}").replace("/var/lib/mpss", host) + SETTINGS + DOOR)
+            config.write_text(config.read_text().replace("/etc/mpss", f"etc-{host}").replace("/var/lib/mpss", host) + SETTINGS + HTTP_SETTINGS)
             start(node)
     for code in CODES:
         for host in hosts[code]:
-            until(f"{host} is ready", TIMEOUT, Door(f"https://{host}:{port}", code, f"{code}/tls/{code}.pem").is_ready)
+            until(f"{host} is ready", TIMEOUT, ListenerClient(f"https://{host}:{port}", code, f"{code}/tls/{code}.pem").is_ready)
         expect("joined on one machine", "3 of 3 nodes" in run(f"join nation {code}.answer --root {root} --config {nodes[code][0].config}"), True)
-    check_says("12 of 12 routes work")
+    wait_for_check_output("12 of 12 routes work")
 
-    at_11 = Door(f"https://{hosts['11'][0]}:{port}", "11", "root/root.pem")
-    passed_on = at_11.ask("POST /v1/accounts/A20260101120000000-51-00001/freeze", None, {"payment_password": "739164"})
-    expect("a request that 11 passes on to 51", code_of(passed_on), (404, "account_not_found"))
+    at_11 = ListenerClient(f"https://{hosts['11'][0]}:{port}", "11", "root/root.pem")
+    forwarded = at_11.request("POST /v1/accounts/A20260101120000000-51-00001/freeze", None, {"payment_password": "739164"})
+    expect("a request that 11 forwards to 51", code_of(forwarded), (404, "account_not_found"))
     rotate, files = "ca rotate --province 44 --config 44/node-1.toml", f"etc-{hosts['44'][0]}/tls/next"
     run("ca channel app --config 44/node-1.toml")
-    channel = Door(f"https://{hosts['44'][1]}:{port}", "44", "root/root.pem", "app.pem")
+    channel = ListenerClient(f"https://{hosts['44'][1]}:{port}", "44", "root/root.pem", "app.pem")
     fingerprint = re.search(r"SHA-256 (\w+)", run(rotate))[1]
-    run(f"ca sign {files}/44.request {AT_ROOT}")
-    run(re.search("mpss (ca revoke .*)", run(rotate))[1] + f" {AT_ROOT}")
+    run(f"ca sign {files}/44.request {ROOT_OPTIONS}")
+    run(re.search("mpss (ca revoke .*)", run(rotate))[1] + f" {ROOT_OPTIONS}")
     shutil.copy("root/revoked.crl", files)
-    until("a channel of the old CA, while both are good", TIMEOUT, channel.is_ready)
+    until("a channel certificate of the old CA works while both CAs are valid", TIMEOUT, channel.is_ready)
     run(rotate)
     expect("afterwards", channel.is_ready(), False)
     expect("the CA of another machine", fingerprint in run(f"ca show --node https://{hosts['44'][2]}:{port + 5} --config 44/node-1.toml"), True)
@@ -71,21 +71,21 @@ def test_documented_commands_set_up_and_change_a_nation(request, mpss):
     new = Node("11", 4, f"{network}.100")
     join = f"join group --like 11/node-1.toml --host {new.host} --replace 3 --data-dir new --config 11/node-4.toml"
     nodes["11"][2].process.kill()
-    with ThreadPoolExecutor(1) as beside:
-        joining = beside.submit(run, join)
-        until("its settings", TIMEOUT, lambda: Path(new.config).exists() or joining.done())
+    with ThreadPoolExecutor(1) as pool:
+        joining = pool.submit(run, join)
+        until("the new node's configuration is written", TIMEOUT, lambda: Path(new.config).exists() or joining.done())
         start(new)
         joining.result()
-    expect("asked again", run(join).splitlines()[-1][:16], "replica 4 votes;")
+    expect("the repeated command", run(join).splitlines()[-1][:16], "replica 4 votes;")
     stop("51")
     for node, host in zip(nodes["51"], hosts["51"]):
         start(node, MPSS__LISTEN__PEER=f"{host}:{port + 7}")
-    check_says("12 of 12 routes work")
-    run(f"ca revoke 51 --since 2024-01-01T00:00:00Z {AT_ROOT}")
+    wait_for_check_output("12 of 12 routes work")
+    run(f"ca revoke 51 --since 2024-01-01T00:00:00Z {ROOT_OPTIONS}")
     run("ca crl import root/revoked.crl --config 00/node-1.toml")
     nodes["00"][0].reload()
-    check_says("6 of 12 routes fail")
+    wait_for_check_output("6 of 12 routes fail")
     stop("00", "44")
     for node in nodes["44"]:
         start(node)
-    check_says("10 of 12 routes fail")
+    wait_for_check_output("10 of 12 routes fail")

@@ -20,13 +20,13 @@ from support.nation import PASSWORD, SERVING, Nation
 
 SHARES = 4
 SEED = 1
-# What changes the ground under the others comes last: the rules, the number plan, and at the very end the group.
+# Operations that affect the others run last: first policies and the number plan, then cluster membership.
 RULES = "^/v1/(.*policy|number-plan.*|sps/[^/]*/(suspend|resume)|sms/words)$"
-GROUP = "^/v1/cluster/.*$"
+CLUSTER = "^/v1/cluster/.*$"
 CHECKS = [
     "no_server_error",
-    "good_form_is_taken_as_such",
-    "a_refusal_names_itself",
+    "valid_request_is_accepted",
+    "refusal_has_code",
     "status_code_conformance",
     "content_type_conformance",
     "response_headers_conformance",
@@ -39,39 +39,39 @@ CHECKS = [
 
 
 def prepare(nation):
-    """What there is to be asked about."""
+    """Creates the test data, and returns its ids and keys for the hooks."""
     ids = {}
 
-    def keep(*identities):
+    def record_ids(*identities):
         for identity in identities:
             ids.setdefault(identity[0], []).append(identity)
 
-    numbers = nation.number_of("44", 4) + nation.number_of("51", 2)
+    numbers = nation.numbers_of("44", 4) + nation.numbers_of("51", 2)
     for msisdn in numbers:
         home = "44" if msisdn in numbers[:4] else "51"
-        opened = nation.must("POST", "/v1/accounts", {"msisdn": msisdn, "kind": "virtual", "payment_password": PASSWORD}, home)
-        keep(opened["account_id"])
+        opened = nation.request_ok("POST", "/v1/accounts", {"msisdn": msisdn, "kind": "virtual", "payment_password": PASSWORD}, home)
+        record_ids(opened["account_id"])
         path = f"/v1/accounts/{opened['account_id']}/top-ups"
-        topped = nation.must("POST", path, {"method": "cash", "amount": "900.00"}, home)
-        keep(topped["top_up_id"])
-    sp = nation.must(
+        top_up = nation.request_ok("POST", path, {"method": "cash", "amount": "900.00"}, home)
+        record_ids(top_up["top_up_id"])
+    sp = nation.request_ok(
         "POST",
         "/v1/sps",
         {"name": "Open Data", "notice_url": f"{nation.urls['simulators']['sp']}/sps/openapi/notices"},
     )
-    keep(sp["sp_id"])
+    record_ids(sp["sp_id"])
     secret = secrets.token_hex(32)
     key = {"key_id": "openapi", "algorithm": "hmac-sha256", "secret": secret}
-    key_id = nation.must("POST", f"/v1/sps/{sp['sp_id']}/keys", key)["signature_key_id"]
+    key_id = nation.request_ok("POST", f"/v1/sps/{sp['sp_id']}/keys", key)["signature_key_id"]
     pool = {"direction": "in", "amount": "500.00"}
-    nation.must("POST", f"/v1/sps/{sp['sp_id']}/prize-pool", pool)
+    nation.request_ok("POST", f"/v1/sps/{sp['sp_id']}/prize-pool", pool)
     for application, scope in [
         ("lottery", "local"),
         ("lottery", "roaming"),
         ("shopping", "local"),
         ("ticketing", "local"),
     ]:
-        product = nation.must(
+        product = nation.request_ok(
             "POST",
             "/v1/products",
             {
@@ -82,9 +82,9 @@ def prepare(nation):
                 "price": "1.00",
             },
         )["product_id"]
-        nation.must("POST", f"/v1/products/{product}/review", {"decision": "approve"})
-        nation.must("POST", f"/v1/products/{product}/publish", {})
-        keep(product)
+        nation.request_ok("POST", f"/v1/products/{product}/review", {"decision": "approve"})
+        nation.request_ok("POST", f"/v1/products/{product}/publish", {})
+        record_ids(product)
         for buyer in numbers[4:] if scope == "roaming" else numbers[:2]:
             order = {
                 "msisdn": buyer,
@@ -99,14 +99,14 @@ def prepare(nation):
                     "recipient_phone": "02088886666",
                     "recipient_address": "五山路381号",
                 }
-            keep(nation.must("POST", "/v1/orders", order)["order_id"])
+            record_ids(nation.request_ok("POST", "/v1/orders", order)["order_id"])
     transfer = {
         "payer_msisdn": numbers[0],
         "payee_msisdn": numbers[-1],
         "amount": "1.00",
         "payment_password": PASSWORD,
     }
-    keep(nation.must("POST", "/v1/transfers", transfer)["transfer_id"])
+    record_ids(nation.request_ok("POST", "/v1/transfers", transfer)["transfer_id"])
     return {
         "numbers": numbers,
         "identities": ids,
@@ -135,19 +135,19 @@ def share(request):
 def nation(mpss, workdir, share):
     """A country with accounts, an SP, products and orders, so that some generated requests succeed."""
     with Nation(mpss, workdir) as nation:
-        (nation.folder / "prepared.json").write_text(json.dumps(prepare(nation)))
+        (nation.directory / "prepared.json").write_text(json.dumps(prepare(nation)))
         yield nation
 
 
 @pytest.fixture(scope="module")
 def operations(nation, share):
     """Method and path of every fourth operation."""
-    paths = nation.must("GET", "/openapi.json")["paths"]
+    paths = nation.request_ok("GET", "/openapi.json")["paths"]
     return [(method.upper(), path) for path in sorted(paths) for method in sorted(paths[path])][share::SHARES]
 
 
 def part_of(path):
-    return "cluster" if re.search(GROUP, path) else "rules" if re.search(RULES, path) else "business"
+    return "cluster" if re.search(CLUSTER, path) else "rules" if re.search(RULES, path) else "business"
 
 
 @pytest.mark.parametrize("part", ["business", "rules", "cluster"])
@@ -164,9 +164,9 @@ def test_responses_conform_to_the_document(pytestconfig, nation, operations, par
         "SCHEMATHESIS_HOOKS": "support.openapi_hooks",
         "PYTHONPATH": str(Path(__file__).parent),
         "PYTHONHASHSEED": "0",
-        "OPENAPI_PEER_PREPARED": str(nation.folder / "prepared.json"),
+        "OPENAPI_PEER_PREPARED": str(nation.directory / "prepared.json"),
     }
-    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, cwd=nation.folder, env=environment)
+    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, cwd=nation.directory, env=environment)
     print(done.stdout[-60_000:], done.stderr)
     nation.check_running()
     assert done.returncode == 0

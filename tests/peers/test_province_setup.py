@@ -5,8 +5,8 @@ from pathlib import Path
 
 from support import processes
 from support.checks import TIMEOUT, expect, until
-from support.secure_demo import Door, Pages, answers_in_the_clear, cli, one_time_code
-from support.tls_nation import DOOR, SETTINGS, Node
+from support.secure_demo import ListenerClient, PageClient, accepts_plain_http, cli, one_time_code
+from support.tls_nation import HTTP_SETTINGS, SETTINGS, Node
 
 CA, PASSWORD = "44/tls/44.pem", "correct horse battery"
 
@@ -17,51 +17,51 @@ def test_documented_commands_set_up_users_and_authentication(request, mpss):
     hosts = [f"{network}.{number}" for number in (1, 2, 3)]
     nodes = [Node("44", number, host) for number, host in enumerate(hosts, 1)]
 
-    def run(line, signed_in=None, typed="", code=0):
-        ended, *said = cli(mpss, line, typed, MPSS_CA=CA, **signed_in or {})
-        expect(f"mpss {line}: {said}", ended, code)
-        return said
+    def run(line, signed_in=None, stdin="", code=0):
+        exit_code, *output = cli(mpss, line, stdin, MPSS_CA=CA, **signed_in or {})
+        expect(f"mpss {line}: {output}", exit_code, code)
+        return output
 
     def start(node, certificate="optional"):
         node.start(mpss, {"MPSS__OPERATOR__CLIENT_CERTIFICATE": certificate})
         request.addfinalizer(node.kill)
 
     def enrol(name, link, approver_code=""):
-        pages = Pages(doors[0])
+        pages = PageClient(listeners[0])
         pages.go(link[link.index("/operator") :])
         code = one_time_code(pages.hidden["totp"], 1)
         form = {"name": name, "password": PASSWORD, "password_again": PASSWORD, "code": code, "approver_code": approver_code}
         expect("enrolment", pages.go("/operator/enrol", **form).status, 200)
-        exports = run(f"login {doors[0].url} --province 44 --name {name}", typed=f"{PASSWORD}\n{code}\n")[0]
+        exports = run(f"login {listeners[0].url} --province 44 --name {name}", stdin=f"{PASSWORD}\n{code}\n")[0]
         return dict(word.split("=", 1) for word in shlex.split(exports)[1:])
 
     def approved(line, maker):
-        secret, waits = run(line, maker)
-        doors[1].must(f"POST /v1/acts/{waits.split()[0]}/decision", bao["MPSS_TOKEN"], {"approved": True})
-        return secret, doors[1].must(f"GET /v1/acts/{waits.split()[0]}", bao["MPSS_TOKEN"])["approver_code"]
+        secret, pending = run(line, maker)
+        listeners[1].request_ok(f"POST /v1/acts/{pending.split()[0]}/decision", bao["MPSS_TOKEN"], {"approved": True})
+        return secret, listeners[1].request_ok(f"GET /v1/acts/{pending.split()[0]}", bao["MPSS_TOKEN"])["approver_code"]
 
     run(f"init 44 --province 44 --port {port} --nodes {','.join(hosts)}")
     own = "req -x509 -newkey rsa:2048 -nodes -keyout server.key -out server.crt -subj /CN=pay -addext subjectAltName=DNS:pay.example.com"
     processes.run("openssl", *own.split())
     Path("44/tls/server.pem").write_text(Path("server.crt").read_text() + Path("server.key").read_text())
-    doors = [Door(f"https://{host}:{port + 5}", "44", CA) for host in hosts]
+    listeners = [ListenerClient(f"https://{host}:{port + 5}", "44", CA) for host in hosts]
     for node, host in zip(nodes, hosts):
         config = Path(node.config)
-        config.write_text(config.read_text().replace("/etc/mpss", "44").replace("/var/lib/mpss", host) + SETTINGS + DOOR)
+        config.write_text(config.read_text().replace("/etc/mpss", "44").replace("/var/lib/mpss", host) + SETTINGS + HTTP_SETTINGS)
         start(node)
-    until("three nodes", TIMEOUT, lambda: all(door.is_ready() for door in doors))
+    until("three nodes", TIMEOUT, lambda: all(listener.is_ready() for listener in listeners))
 
     an, bao = (enrol(name, run(f"person first {name} --config {nodes[0].config}")[0]) for name in ("an", "bao"))
     run(f"person first eve --config {nodes[0].config}", code=1)
     wei = enrol("wei", *approved("person add wei --role operator", an))
     channel, monitor = approved("token channel app", wei)[0], run("token make prometheus --role operator", wei)[0]
 
-    expect("plain HTTP", answers_in_the_clear(f"http://{hosts[0]}:{port}"), False)
-    public, metrics = Door(f"https://{hosts[0]}:{port}", "", "server.crt"), Door(f"http://{hosts[0]}:{port + 6}", "44", CA)
+    expect("plain HTTP", accepts_plain_http(f"http://{hosts[0]}:{port}"), False)
+    public, metrics = ListenerClient(f"https://{hosts[0]}:{port}", "", "server.crt"), ListenerClient(f"http://{hosts[0]}:{port + 6}", "44", CA)
     public.name = "pay.example.com"
-    public.must("POST /v1/accounts", channel, {"msisdn": "18922000001", "kind": "virtual", "payment_password": "739164"})
-    metrics.must("GET /metrics")
-    run("status " + " ".join(f"--url {door.url}" for door in doors), {"MPSS_TOKEN": monitor})
+    public.request_ok("POST /v1/accounts", channel, {"msisdn": "18922000001", "kind": "virtual", "payment_password": "739164"})
+    metrics.request_ok("GET /metrics")
+    run("status " + " ".join(f"--url {listener.url}" for listener in listeners), {"MPSS_TOKEN": monitor})
     expect("the lists", ["prometheus" in run("token list", an)[0], "wei" in run("person list", an)[0]], [True, True])
     expect("one node", "second_node_needed" in run(f"person recover an --config {nodes[0].config}", code=1)[1], True)
     recovered = enrol("an", run(f"person recover an --config {nodes[1].config}")[0])
@@ -72,9 +72,9 @@ def test_documented_commands_set_up_users_and_authentication(request, mpss):
     Path("card.pem").write_text(Path("wei.pem").read_text() + Path("card.key").read_text())
     nodes[2].process.terminate()
     start(nodes[2], "required")
-    until("the node is back", TIMEOUT, Door(doors[2].url, "44", CA, "card.pem").is_ready)
-    expect("without a certificate", doors[2].is_ready(), False)
+    until("the node has restarted", TIMEOUT, ListenerClient(listeners[2].url, "44", CA, "card.pem").is_ready)
+    expect("without a certificate", listeners[2].is_ready(), False)
     for name, password, code in (("wei", PASSWORD, 0), ("wei", "a wrong one", 1), ("bao", PASSWORD, 1)):
-        run(f"login {doors[2].url} --province 44 --name {name}", {"MPSS_CERTIFICATE": "card.pem"}, f"{password}\n\n", code)
+        run(f"login {listeners[2].url} --province 44 --name {name}", {"MPSS_CERTIFICATE": "card.pem"}, f"{password}\n\n", code)
     auditor = enrol("shen", *approved("person add shen --role auditor", recovered))["MPSS_TOKEN"]
-    expect("starts in the audit log", any('"act":"node.start"' in line for line in doors[0].must("GET /v1/audit", auditor)["lines"]), True)
+    expect("node starts in the audit log", any('"act":"node.start"' in line for line in listeners[0].request_ok("GET /v1/audit", auditor)["lines"]), True)

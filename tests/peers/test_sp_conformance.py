@@ -15,110 +15,110 @@ import typing
 import pytest
 
 from support.checks import TIMEOUT, CheckFailed, expect, json_server
-from support.conformance import EVERY_CASE, FORGED, RUN, SHOULD, cases
+from support.conformance import ALL_CASES, FORGERY_CASES, SUITE_TIMEOUT, OPTIONAL_CASES, cases
 from support.processes import Sandbox
-from support.signatures import COVERED, Message, OneKey, algorithms
+from support.signatures import COVERED, Message, KeyResolver, algorithms
 
-NOTICES, DRIVER = "/notices", "/driver"
-# What the platform has to cover, and to say, in each signature; and how old one may be.
+WEBHOOK_PATH, DRIVER_PATH = "/notices", "/driver"
+# The components and parameters that every platform signature must have, and its maximum age.
 COVERED_BY_PLATFORM, PARAMETERS = COVERED[:4], {"created", "keyid", "alg", "nonce"}
 AGE_MAX = datetime.timedelta(minutes=5)
-# What a notice may have; only an SP that stumbles over others looks at it.
+# The members of a webhook. Only `RejectsUnknownMembers` checks them.
 KNOWN_MEMBERS = set(
     "notice_id event_number kind order_id sp_id product_id title application quantity amount bill_number draw_id "
     "recipient serving_province msisdn_masked deliver_by".split()
 )
-# Not an answer for good: to be asked again.
-ASK_AGAIN = (429, 503, 504)
-# The pause before that, when the platform names none, and the longest that it may name; in s.
-PAUSE, PAUSE_MAX = 0.3, 5
+# Statuses after which the request is retried.
+RETRYABLE = (429, 503, 504)
+# The backoff without a Retry-After header, and the maximum with one, in seconds.
+BACKOFF, BACKOFF_MAX = 0.3, 5
 # Timeout of one response, in seconds.
-ANSWER = 20
+RESPONSE_TIMEOUT = 20
 EVENTS_IN_A_PAGE = 2
 
 # --- The SP -------------------------------------------------------------------------------------------------
 
 
-class Asked(typing.NamedTuple):
-    """A signed request, and what it carries."""
+class SignedRequest(typing.NamedTuple):
+    """A signed request and its body."""
 
     message: Message
     content: bytes | None
 
 
 class Sp:
-    """A good SP. What it does at its own door and what it asks of the platform; flaws replace one method."""
+    """A correct SP: its webhook handler and its requests to the platform. Each flawed SP overrides one method."""
 
     def __init__(self, ready):
         self.key, self.node = ready["key"], ready["url"].removeprefix("http://")
-        self.shown = ready["platform_keys"]
-        self.lock, self.reading, self.ended = threading.Lock(), threading.Lock(), threading.Event()
+        self.platform_keys = ready["platform_keys"]
+        self.lock, self.reading, self.stopped = threading.Lock(), threading.Lock(), threading.Event()
         self.nonces, self.delivered, self.cancelled = set(), set(), set()
         self.last_event = 0
-        self.works, self.refused, self.faults = [], [], []
+        self.workers, self.refused, self.errors = [], [], []
 
-    def end(self):
-        """Nothing is asked any more after this."""
-        self.ended.set()
-        for work in self.works:
-            work.join(ANSWER)
+    def stop(self):
+        """Stops retrying requests, and waits for the workers."""
+        self.stopped.set()
+        for worker in self.workers:
+            worker.join(RESPONSE_TIMEOUT)
 
-    # Told by the platform.
+    # Webhooks from the platform.
 
-    def told(self, target, headers, body):
+    def handle_webhook(self, target, headers, body):
         with self.lock:
             try:
-                self.prove(target, headers, body)
-            except Exception as fault:
-                self.refused.append(repr(fault))
+                self.verify_signature(target, headers, body)
+            except Exception as error:
+                self.refused.append(repr(error))
                 return 401, {}
             try:
-                answers = [self.taken(notice) for notice in json.loads(body)["notices"]]
-            except (ValueError, KeyError, TypeError) as fault:
-                self.refused.append(repr(fault))
+                results = [self.process(webhook) for webhook in json.loads(body)["notices"]]
+            except (ValueError, KeyError, TypeError) as error:
+                self.refused.append(repr(error))
                 return 400, {}
-        return 200, {"answers": answers}
+        return 200, {"answers": results}
 
-    def prove(self, target, headers, body):
-        """Raises unless the platform signed this, just now, for this door, and for the first time."""
+    def verify_signature(self, target, headers, body):
+        """Raises unless the platform signed this request recently, for this URL, with a new nonce."""
         from http_message_signatures import HTTPMessageVerifier
 
-        keys = OneKey(public=self.trusted())
+        keys = KeyResolver(public=self.trusted_keys())
         verifier = HTTPMessageVerifier(signature_algorithm=algorithms()["ed25519"], key_resolver=keys)
         message = Message("POST", target, headers)
         [signature] = verifier.verify(message, max_age=AGE_MAX, require_components=COVERED_BY_PLATFORM)
-        expect("parameters that lack", PARAMETERS - signature.parameters.keys(), set())
-        self.compare(signature, body)
+        expect("missing signature parameters", PARAMETERS - signature.parameters.keys(), set())
+        self.verify_digest(signature, body)
         if signature.nonce in self.nonces:
-            raise CheckFailed(f"the nonce {signature.nonce} has come before")
+            raise CheckFailed(f"the nonce {signature.nonce} is reused")
         self.nonces.add(signature.nonce)
 
-    def trusted(self):
-        """The platform's keys, by their names."""
+    def trusted_keys(self):
+        """Returns the platform's public keys by id."""
         from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 
         return {
-            key["key_id"]: Ed25519PublicKey.from_public_bytes(bytes.fromhex(key["public_key"])) for key in self.shown
+            key["key_id"]: Ed25519PublicKey.from_public_bytes(bytes.fromhex(key["public_key"])) for key in self.platform_keys
         }
 
-    def compare(self, signature, body):
+    def verify_digest(self, signature, body):
         """Raises unless the body is the one whose digest was signed."""
         from http_message_signatures import HTTPMessageVerifier
 
         if not HTTPMessageVerifier.content_digest_class.verify_components(signature.covered_components, body):
             raise CheckFailed("no digest of the body was signed")
 
-    def taken(self, notice):
-        """Does what a notice says, once; the answer."""
-        order, kind = notice["order_id"], notice["kind"]
-        well = kind == "cancel" or (kind == "deliver" and (order in self.delivered or order not in self.cancelled))
-        if well:
+    def process(self, webhook):
+        """Processes a webhook idempotently, and returns its result."""
+        order, kind = webhook["order_id"], webhook["kind"]
+        accepted = kind == "cancel" or (kind == "deliver" and (order in self.delivered or order not in self.cancelled))
+        if accepted:
             (self.cancelled if kind == "cancel" else self.delivered).add(order)
-        return {"order_id": order, "result": "accepted" if well else "refused"}
+        return {"order_id": order, "result": "accepted" if accepted else "refused"}
 
-    # Driven by the one that judges.
+    # Tasks from the conformance suite.
 
-    def driven(self, task):
+    def handle_task(self, task):
         tasks = {
             "charge": self.charge,
             "refund": self.refund,
@@ -127,57 +127,57 @@ class Sp:
         }
         if task["task"] not in tasks:
             return 400, {}
-        work = threading.Thread(target=self.work, args=(tasks[task["task"]], task), daemon=True)
-        self.works.append(work)
-        work.start()
+        worker = threading.Thread(target=self.run_task, args=(tasks[task["task"]], task), daemon=True)
+        self.workers.append(worker)
+        worker.start()
         return 202, {}
 
-    def work(self, does, task):
+    def run_task(self, handler, task):
         try:
-            does(task)
-        except Exception as fault:
-            self.faults.append(f"{task}: {fault}")
+            handler(task)
+        except Exception as error:
+            self.errors.append(f"{task}: {error}")
 
     def charge(self, task):
-        self.ask("POST", "/v1/sp/charges", {name: task[name] for name in ("msisdn", "product_id", "quantity")})
+        self.request("POST", "/v1/sp/charges", {name: task[name] for name in ("msisdn", "product_id", "quantity")})
 
     def refund(self, task):
         body = {"amount": task["amount"], "reason": "not as it was described"}
-        self.ask("POST", f"/v1/sp/orders/{task['order_id']}/refunds", body)
+        self.request("POST", f"/v1/sp/orders/{task['order_id']}/refunds", body)
 
     def reverse(self, task):
-        self.ask("POST", f"/v1/sp/orders/{task['order_id']}/reversal", {"reason": "sold out"})
+        self.request("POST", f"/v1/sp/orders/{task['order_id']}/reversal", {"reason": "sold out"})
 
     def read_events(self, _):
-        """Everything behind the last number that is known, page by page."""
+        """Reads all events after the last known number, page by page."""
         with self.reading:
             while True:
-                page = self.ask("GET", f"/v1/sp/events?after={self.last_event}&limit={EVENTS_IN_A_PAGE}")
+                page = self.request("GET", f"/v1/sp/events?after={self.last_event}&limit={EVENTS_IN_A_PAGE}")
                 if not page["events"]:
                     return
                 self.last_event = page["events"][-1]["number"]
 
-    # Asked of the platform.
+    # Requests to the platform.
 
-    def ask(self, method, path, body=None):
-        """Asks until there is an answer for good."""
+    def request(self, method, path, body=None):
+        """Sends a request, retrying until the response is final."""
         content = None if body is None else json.dumps(body).encode()
-        asked = self.signed(method, f"http://{self.node}{path}", content, new_request_id())
+        request = self.signed(method, f"http://{self.node}{path}", content, new_request_id())
         while True:
-            answer, pause = self.send(asked)
-            if answer:
+            response, backoff = self.send(request)
+            if response:
                 break
-            if self.ended.wait(pause):
-                raise CheckFailed(f"{method} {path} has no answer in the end")
-            asked = self.again(asked)
-        status, told = answer
+            if self.stopped.wait(backoff):
+                raise CheckFailed(f"{method} {path} had no final response when the SP stopped")
+            request = self.prepare_retry(request)
+        status, result = response
         if not 200 <= status < 300:
-            raise CheckFailed(f"{method} {path}: {status} {told}")
-        return told
+            raise CheckFailed(f"{method} {path}: {status} {result}")
+        return result
 
-    def again(self, asked):
-        """The same request, signed anew."""
-        message, content = asked
+    def prepare_retry(self, request):
+        """Returns the same request with a new signature."""
+        message, content = request
         return self.signed(message.method, message.url, content, message.headers.get("Idempotency-Key"))
 
     def signed(self, method, url, content, request_id):
@@ -189,7 +189,7 @@ class Sp:
         message = Message(method, url, headers)
         signer = HTTPMessageSigner(
             signature_algorithm=algorithms()[self.key["algorithm"]],
-            key_resolver=OneKey(private=bytes.fromhex(self.key["secret"])),
+            key_resolver=KeyResolver(private=bytes.fromhex(self.key["secret"])),
         )
         signer.sign(
             message,
@@ -199,21 +199,21 @@ class Sp:
             covered_component_ids=covered,
             body=content,
         )
-        return Asked(message, content)
+        return SignedRequest(message, content)
 
-    def send(self, asked):
-        """The answer and no pause; or no answer, and the pause before it is asked for again."""
-        message, content = asked
-        connection = http.client.HTTPConnection(self.node, timeout=ANSWER)
+    def send(self, request):
+        """Returns (response, 0) for a final response, or else (None, backoff in seconds)."""
+        message, content = request
+        connection = http.client.HTTPConnection(self.node, timeout=RESPONSE_TIMEOUT)
         try:
             connection.request(message.method, message.url.split(self.node, 1)[1], content, message.headers)
-            answer = connection.getresponse()
-            if answer.status in ASK_AGAIN:
-                named = answer.getheader("Retry-After", "")
-                return None, min(int(named), PAUSE_MAX) if named.isdecimal() else PAUSE
-            return (answer.status, json.loads(answer.read() or b"null")), 0
+            response = connection.getresponse()
+            if response.status in RETRYABLE:
+                retry_after = response.getheader("Retry-After", "")
+                return None, min(int(retry_after), BACKOFF_MAX) if retry_after.isdecimal() else BACKOFF
+            return (response.status, json.loads(response.read() or b"null")), 0
         except (OSError, http.client.HTTPException, ValueError):
-            return None, PAUSE
+            return None, BACKOFF
         finally:
             connection.close()
 
@@ -225,193 +225,193 @@ def new_request_id():
 # --- SPs with a flaw ----------------------------------------------------------------------------------------
 
 
-class Credulous(Sp):
-    """believes every notice"""
+class SkipsSignatureCheck(Sp):
+    """Accepts every webhook without verifying it."""
 
-    def prove(self, *_):
+    def verify_signature(self, *_):
         pass
 
 
-class Careless(Sp):
-    """does not look at the body"""
+class SkipsDigestCheck(Sp):
+    """Does not verify the digest of the body."""
 
-    def compare(self, *_):
+    def verify_digest(self, *_):
         pass
 
 
-class Forgetful(Sp):
-    """asks again under a new request id"""
+class RetriesWithNewRequestId(Sp):
+    """Retries with a new idempotency key."""
 
-    def again(self, asked):
-        return self.signed(asked.message.method, asked.message.url, asked.content, new_request_id())
-
-
-class Lazy(Sp):
-    """uses a nonce twice"""
-
-    def again(self, asked):
-        return asked
+    def prepare_retry(self, request):
+        return self.signed(request.message.method, request.message.url, request.content, new_request_id())
 
 
-class Unprepared(Sp):
-    """knows one platform key only"""
+class ReusesNonce(Sp):
+    """Retries with the same nonce."""
+
+    def prepare_retry(self, request):
+        return request
+
+
+class TrustsOneKey(Sp):
+    """Trusts only the platform key that currently signs."""
 
     def __init__(self, ready):
         super().__init__(ready)
-        self.shown = [key for key in self.shown if key["status"] == "signs"]
+        self.platform_keys = [key for key in self.platform_keys if key["status"] == "signs"]
 
 
-class Stubborn(Sp):
-    """stumbles over members it does not know"""
+class RejectsUnknownMembers(Sp):
+    """Rejects webhooks with unknown members."""
 
-    def taken(self, notice):
-        if unknown := notice.keys() - KNOWN_MEMBERS:
-            raise ValueError(f"what is {sorted(unknown)}?")
-        return super().taken(notice)
+    def process(self, webhook):
+        if unknown := webhook.keys() - KNOWN_MEMBERS:
+            raise ValueError(f"unknown members {sorted(unknown)}")
+        return super().process(webhook)
 
 
-class Deaf(Sp):
-    """forgets to read events"""
+class IgnoresEvents(Sp):
+    """Never reads events."""
 
     def read_events(self, _):
         pass
 
 
-# --- The SP's own door --------------------------------------------------------------------------------------
+# --- The SP's HTTP server -----------------------------------------------------------------------------------
 
 
-class Door:
-    """Where the SP is told and driven. One SP after the other stands behind it."""
+class SpServer:
+    """Receives webhooks and driver tasks, and passes them to the SP under test."""
 
     def __init__(self):
         self.sp = None
-        self.url = json_server(self.answer)
+        self.url = json_server(self.handle)
 
-    def answer(self, url, headers, body):
+    def handle(self, url, headers, body):
         if self.sp is None:
             return 503, {}
-        if url == self.url + DRIVER:
-            return self.sp.driven(json.loads(body))
-        return self.sp.told(url, headers, body)
+        if url == self.url + DRIVER_PATH:
+            return self.sp.handle_task(json.loads(body))
+        return self.sp.handle_webhook(url, headers, body)
 
 
-# --- The program under test ---------------------------------------------------------------------------------
+# --- The conformance suite ----------------------------------------------------------------------------------
 
 
 class Expectation(typing.NamedTuple):
-    """An SP that is judged, the cases it is judged by, and those that it must not pass."""
+    """An SP, the cases to run against it, and those that it must not pass."""
 
     sp: type[Sp]
-    patience: int
+    timeout: int
     only: list[str]
     not_passed: set[str] = frozenset()
-    # It may pass these or not.
+    # Cases that may pass or fail.
     either: set[str] = frozenset()
-    # Why those are not passed, when there is but one way.
-    verdict: str | None = None
+    # The result of the cases in `not_passed`, if only one is possible.
+    result: str | None = None
 
 
-GOOD = Expectation(Sp, TIMEOUT, EVERY_CASE)
+CORRECT = Expectation(Sp, TIMEOUT, ALL_CASES)
 
 
-def flawed(sp, not_passed, others, patience=60, **how):
-    return Expectation(sp, patience, [*others.split(), *not_passed, *how.get("either", ())], set(not_passed), **how)
+def flawed(sp, not_passed, others, timeout=60, **options):
+    return Expectation(sp, timeout, [*others.split(), *not_passed, *options.get("either", ())], set(not_passed), **options)
 
 
 FLAWED = [
-    flawed(Credulous, cases("forged", FORGED), "told-accepted told-again asked-charge"),
-    flawed(Careless, ["forged-body"], "told-accepted forged-unsigned forged-key forged-no-digest"),
+    flawed(SkipsSignatureCheck, cases("forged", FORGERY_CASES), "told-accepted told-again asked-charge"),
+    flawed(SkipsDigestCheck, ["forged-body"], "told-accepted forged-unsigned forged-key forged-no-digest"),
     flawed(
-        Forgetful,
+        RetriesWithNewRequestId,
         cases("asked", "answer-lost not-now over-a-crash refund"),
         "told-accepted asked-charge asked-signed",
     ),
-    flawed(Lazy, ["asked-nonces"], "told-accepted asked-charge", either={"asked-answer-lost", "asked-not-now"}),
-    flawed(Unprepared, ["told-next-key"], "told-accepted told-again asked-charge"),
-    flawed(Stubborn, ["told-unknown-members"], "told-accepted told-several told-cancel"),
+    flawed(ReusesNonce, ["asked-nonces"], "told-accepted asked-charge", either={"asked-answer-lost", "asked-not-now"}),
+    flawed(TrustsOneKey, ["told-next-key"], "told-accepted told-again asked-charge"),
+    flawed(RejectsUnknownMembers, ["told-unknown-members"], "told-accepted told-several told-cancel"),
     # The suite waits for this flaw until its timeout.
-    flawed(Deaf, ["asked-events"], "told-accepted asked-charge", patience=15, verdict="not_shown"),
+    flawed(IgnoresEvents, ["asked-events"], "told-accepted asked-charge", timeout=15, result="not_shown"),
 ]
 
 
-class Judgement(typing.NamedTuple):
-    """What the program under test says of an SP."""
+class Report(typing.NamedTuple):
+    """The exit code, case results and output of `mpss sp-conformance`."""
 
     code: int
     cases: dict
     text: str
 
 
-def conform(program, sandbox, door, expected, folder):
-    """Has the SP behind the door judged."""
-    told, shown = (os.path.join(folder, f"{expected.sp.__name__}.{kind}") for kind in ("json", "html"))
-    command = [program, "sp-conformance", "--sandbox", sandbox.ready["url"], "--driver", door.url + DRIVER]
-    command += ["--json", told, "--html", shown, "--patience-s", str(expected.patience)]
-    if expected is not GOOD:
+def run_conformance(binary, sandbox, server, expected, directory):
+    """Runs `mpss sp-conformance` against the SP behind `server`."""
+    json_path, html_path = (os.path.join(directory, f"{expected.sp.__name__}.{kind}") for kind in ("json", "html"))
+    command = [binary, "sp-conformance", "--sandbox", sandbox.ready["url"], "--driver", server.url + DRIVER_PATH]
+    command += ["--json", json_path, "--html", html_path, "--patience-s", str(expected.timeout)]
+    if expected is not CORRECT:
         command += ["--only", ",".join(expected.only)]
-    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=RUN)
-    if not os.path.exists(told):
+    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=SUITE_TIMEOUT)
+    if not os.path.exists(json_path):
         raise CheckFailed(f"no report, exit code {done.returncode}\n{done.stdout}{done.stderr}")
-    with open(told) as file:
-        judged = {case["id"]: case for case in json.load(file)["cases"]}
-    with open(shown) as file:
-        expect("how the page begins", file.read(15).lower(), "<!doctype html>")
-    return Judgement(done.returncode, judged, done.stdout)
+    with open(json_path) as file:
+        results = {case["id"]: case for case in json.load(file)["cases"]}
+    with open(html_path) as file:
+        expect("the start of the HTML report", file.read(15).lower(), "<!doctype html>")
+    return Report(done.returncode, results, done.stdout)
 
 
-def judge(expected, judgement):
-    """Raises unless the judgement is the one that this SP deserves."""
-    lacking = set(expected.only) - judgement.cases.keys()
-    expect("cases that are not in the report", lacking, set())
-    levels = {name: judgement.cases[name]["level"] for name in expected.only}
-    expect("levels", levels, {name: "should" if name in SHOULD else "must" for name in expected.only})
-    not_passed = {name for name in expected.only if judgement.cases[name]["verdict"] != "passed"}
-    if otherwise := (not_passed ^ expected.not_passed) - expected.either:
-        seen = "".join(
+def check_report(expected, report):
+    """Raises unless the report matches the expectation."""
+    missing = set(expected.only) - report.cases.keys()
+    expect("cases that are not in the report", missing, set())
+    levels = {name: report.cases[name]["level"] for name in expected.only}
+    expect("levels", levels, {name: "should" if name in OPTIONAL_CASES else "must" for name in expected.only})
+    not_passed = {name for name in expected.only if report.cases[name]["verdict"] != "passed"}
+    if unexpected := (not_passed ^ expected.not_passed) - expected.either:
+        details = "".join(
             f"\n  {name}: {case['verdict']}, {case['seen']}"
-            for name, case in judgement.cases.items()
-            if name in otherwise
+            for name, case in report.cases.items()
+            if name in unexpected
         )
-        raise CheckFailed(f"judged otherwise (exit code {judgement.code}):{seen}")
-    if expected.verdict:
-        verdicts = {name: judgement.cases[name]["verdict"] for name in expected.not_passed}
-        expect("why they are not passed", verdicts, dict.fromkeys(expected.not_passed, expected.verdict))
-    expect("the exit code", judgement.code, 1 if not_passed - SHOULD else 0)
+        raise CheckFailed(f"unexpected results (exit code {report.code}):{details}")
+    if expected.result:
+        results = {name: report.cases[name]["verdict"] for name in expected.not_passed}
+        expect("results of the cases not passed", results, dict.fromkeys(expected.not_passed, expected.result))
+    expect("the exit code", report.code, 1 if not_passed - OPTIONAL_CASES else 0)
 
 
 @pytest.fixture(scope="module")
-def door():
-    return Door()
+def server():
+    return SpServer()
 
 
 @pytest.fixture(scope="module")
-def sandbox(mpss, workdir, door):
-    with Sandbox(mpss, workdir, door.url + NOTICES) as sandbox:
+def sandbox(mpss, workdir, server):
+    with Sandbox(mpss, workdir, server.url + WEBHOOK_PATH) as sandbox:
         yield sandbox
 
 
 @pytest.fixture
-def run_suite(mpss, workdir, sandbox, door):
+def run_suite(mpss, workdir, sandbox, server):
     """A function that connects an SP to the sandbox and returns the conformance report."""
 
     def run(expected):
-        door.sp = expected.sp(sandbox.ready)
+        server.sp = expected.sp(sandbox.ready)
         try:
-            return conform(mpss, sandbox, door, expected, workdir)
+            return run_conformance(mpss, sandbox, server, expected, workdir)
         finally:
-            door.sp.end()
+            server.sp.stop()
             # pytest shows this if the test fails.
-            print(*door.sp.refused[-20:], *door.sp.faults[-20:], sep="\n")
+            print(*server.sp.refused[-20:], *server.sp.errors[-20:], sep="\n")
 
     return run
 
 
 def test_correct_sp_passes_every_case(run_suite):
-    report = run_suite(GOOD)
-    assert sorted(report.cases) == sorted(EVERY_CASE)
-    judge(GOOD, report)
+    report = run_suite(CORRECT)
+    assert sorted(report.cases) == sorted(ALL_CASES)
+    check_report(CORRECT, report)
 
 
 @pytest.mark.parametrize("expected", FLAWED, ids=lambda expected: expected.sp.__name__)
 def test_flawed_sp_fails_only_the_cases_of_its_flaw(run_suite, expected):
-    judge(expected, run_suite(expected))
+    check_report(expected, run_suite(expected))

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from support.conformance import EVERY_CASE, RUN
+from support.conformance import ALL_CASES, SUITE_TIMEOUT
 from support.processes import FIRST_PORT, Process, Sandbox, reserve_network, run
 
 EXAMPLES = Path(__file__).resolve().parents[2] / "docs" / "examples"
@@ -25,8 +25,8 @@ def test_example_shop_passes_every_case(mpss, workdir, example):
     url = f"http://{host}:{FIRST_PORT}"
     with (
         Sandbox(mpss, workdir, f"{url}/notices") as sandbox,
-        Process([INTERPRETERS[example], EXAMPLES / example, sandbox.ready_file], sandbox.folder / "shop.log") as shop,
+        Process([INTERPRETERS[example], EXAMPLES / example, sandbox.ready_file], sandbox.directory / "shop.log") as shop,
     ):
         shop.wait_for(f"{example} listens", lambda: accepts_connections((host, FIRST_PORT)))
-        output = run(mpss, "sp-conformance", "--sandbox", sandbox.ready["url"], "--driver", f"{url}/driver", timeout=RUN)
-    assert re.search(f"^ready: {len(EVERY_CASE)} of {len(EVERY_CASE)} cases passed", output, re.MULTILINE), output
+        output = run(mpss, "sp-conformance", "--sandbox", sandbox.ready["url"], "--driver", f"{url}/driver", timeout=SUITE_TIMEOUT)
+    assert re.search(f"^ready: {len(ALL_CASES)} of {len(ALL_CASES)} cases passed", output, re.MULTILINE), output

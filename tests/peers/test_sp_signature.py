@@ -18,51 +18,51 @@ import pytest
 
 from support.checks import TIMEOUT, CheckFailed, expect, json_server, until
 from support.cluster import Cluster
-from support.signatures import COVERED, Key, Message, OneKey, algorithms
+from support.signatures import COVERED, Key, Message, KeyResolver, algorithms
 
 PASSWORD = "739164"
 DAY_MS = 86_400_000
 
 
 class Partner:
-    """An SP that asks, signed."""
+    """An SP that sends signed requests."""
 
-    def __init__(self, province, name, notice_url):
+    def __init__(self, province, name, webhook_url):
         self.province = province
-        self.id = province.must("POST", "/v1/sps", {"name": name, "notice_url": notice_url})["sp_id"]
+        self.id = province.request_ok("POST", "/v1/sps", {"name": name, "notice_url": webhook_url})["sp_id"]
         self.requests = (f"{name}-{number}" for number in itertools.count(1))
 
     def set_key(self, name, key, **times):
-        body = {"key_id": name, "algorithm": key.algorithm} | key.set | times
-        told = self.province.must("POST", f"/v1/sps/{self.id}/keys", body)
-        expect("the key's name in signatures", told["signature_key_id"], f"{self.id}/{name}")
-        key.id = told["signature_key_id"]
+        body = {"key_id": name, "algorithm": key.algorithm} | key.registration | times
+        result = self.province.request_ok("POST", f"/v1/sps/{self.id}/keys", body)
+        expect("the key's id in signatures", result["signature_key_id"], f"{self.id}/{name}")
+        key.id = result["signature_key_id"]
         return key
 
-    def end_key(self, name):
-        self.province.must("POST", f"/v1/sps/{self.id}/keys/end", {"key_id": name})
+    def revoke_key(self, name):
+        self.province.request_ok("POST", f"/v1/sps/{self.id}/keys/end", {"key_id": name})
 
-    def signed(self, key, method, node, path, body=None, request_id=None, **how):
-        """A signed request: the message, and what it carries."""
+    def signed(self, key, method, node, path, body=None, request_id=None, **options):
+        """Returns a signed message and its body."""
         from http_message_signatures import HTTPMessageSigner
 
         headers, content = {"Host": node}, b""
-        covered = how.pop("covered", None)
+        covered = options.pop("covered", None)
         if method != "GET":
             content = json.dumps(body).encode()
             digest = base64.b64encode(hashlib.sha256(content).digest()).decode()
             headers |= {"Content-Type": "application/json", "Idempotency-Key": request_id or next(self.requests)}
             headers["Content-Digest"] = f"sha-256=:{digest}:"
         message = Message(method, f"http://{node}{path}", headers)
-        algorithm = algorithms()[how.pop("algorithm", key.algorithm)]
-        signer = HTTPMessageSigner(signature_algorithm=algorithm, key_resolver=OneKey(key.private))
-        created = datetime.datetime.fromtimestamp(time.time() + how.pop("shift_s", 0))
+        algorithm = algorithms()[options.pop("algorithm", key.algorithm)]
+        signer = HTTPMessageSigner(signature_algorithm=algorithm, key_resolver=KeyResolver(key.private))
+        created = datetime.datetime.fromtimestamp(time.time() + options.pop("shift_s", 0))
         signer.sign(
             message,
-            key_id=how.pop("key_id", key.id),
+            key_id=options.pop("key_id", key.id),
             created=created,
-            nonce=how.pop("nonce", secrets.token_urlsafe(18)),
-            label=how.pop("label", "sp"),
+            nonce=options.pop("nonce", secrets.token_urlsafe(18)),
+            label=options.pop("label", "sp"),
             covered_component_ids=covered or (COVERED if method != "GET" else COVERED[:2]),
             use_existing_digest=method != "GET",
         )
@@ -74,39 +74,39 @@ class Partner:
         connection = http.client.HTTPConnection(node, timeout=TIMEOUT)
         try:
             connection.request(message.method, path, content or None, headers)
-            answer = connection.getresponse()
-            return answer.status, json.loads(answer.read() or b"null")
+            response = connection.getresponse()
+            return response.status, json.loads(response.read() or b"null")
         finally:
             connection.close()
 
-    def ask(self, key, method, path, body=None, node=None, prefer=None, **how):
-        """Asks one node after the other, under one request id and new signatures, until one answers for good."""
-        request_id = how.pop("request_id", None) or next(self.requests)
+    def request(self, key, method, path, body=None, node=None, prefer=None, **options):
+        """Sends a request to each node in turn, with one idempotency key and a new signature each time, until the response is final."""
+        request_id = options.pop("request_id", None) or next(self.requests)
 
-        def asked():
+        def attempt():
             for one in [node] if node else self.province.nodes:
                 try:
-                    message, content = self.signed(key, method, one, path, body, request_id, **how)
-                    answer = self.send(one, message, content, prefer=prefer)
+                    message, content = self.signed(key, method, one, path, body, request_id, **options)
+                    response = self.send(one, message, content, prefer=prefer)
                 except OSError:
                     continue
-                if answer[0] not in (429, 503, 504):
-                    return answer
+                if response[0] not in (429, 503, 504):
+                    return response
             return None
 
-        return until(f"{method} {path} is answered", TIMEOUT, asked)
+        return until(f"a response to {method} {path}", TIMEOUT, attempt)
 
-    def must(self, key, method, path, body=None, **how):
-        status, answer = self.ask(key, method, path, body, **how)
+    def request_ok(self, key, method, path, body=None, **options):
+        status, response = self.request(key, method, path, body, **options)
         if not 200 <= status < 300:
-            raise CheckFailed(f"{method} {path}: {status} {answer}")
-        return answer
+            raise CheckFailed(f"{method} {path}: {status} {response}")
+        return response
 
     def events(self, key, after=0, node=None, limit=37):
-        """Everything behind a number, page by page, as a reader does that keeps a cursor."""
+        """Returns all events after a number, read page by page with a cursor."""
         found = []
         while True:
-            page = self.must(key, "GET", f"/v1/sp/events?after={after}&limit={limit}", node=node)
+            page = self.request_ok(key, "GET", f"/v1/sp/events?after={after}&limit={limit}", node=node)
             found += page["events"]
             if not page["events"]:
                 expect("the reader ends at the last event", after, page["last_number"])
@@ -114,28 +114,28 @@ class Partner:
             after = page["events"][-1]["number"]
 
 
-# --- The SP's own door --------------------------------------------------------------------------------------
+# --- The SP's webhook endpoint ------------------------------------------------------------------------------
 
 
-class Told:
-    """What the platform posts to an SP: looked at with the outside library, and answered or not."""
+class WebhookEndpoint:
+    """Verifies webhooks with http-message-signatures and accepts them. Returns 503 while `is_down` is set."""
 
     def __init__(self):
-        self.url = json_server(lambda url, headers, body: self.take(url, dict(headers), body)) + "/sps/peer/notices"
+        self.url = json_server(lambda url, headers, body: self.handle(url, dict(headers), body)) + "/sps/peer/notices"
         self.keys, self.lock = None, threading.Lock()
-        self.notices, self.faults, self.nonces = [], [], []
-        self.silent = False
+        self.webhooks, self.errors, self.nonces = [], [], []
+        self.is_down = False
 
-    def take(self, url, headers, body):
+    def handle(self, url, headers, body):
         from http_message_signatures import HTTPMessageVerifier
 
-        if self.silent:
+        if self.is_down:
             return 503, {}
         with self.lock:
             try:
                 key_id = next(iter(self.keys))
                 algorithm, public = self.keys[key_id]
-                resolver = OneKey(public={name: key for name, (_, key) in self.keys.items()})
+                resolver = KeyResolver(public={name: key for name, (_, key) in self.keys.items()})
                 verifier = HTTPMessageVerifier(signature_algorithm=algorithms()[algorithm], key_resolver=resolver)
                 required = ("@method", "@target-uri", "content-type", "content-digest")
                 results = verifier.verify(
@@ -144,22 +144,22 @@ class Told:
                     require_components=required,
                     body=body,
                 )
-                expect("whose signature", results[0].parameters["keyid"], key_id)
+                expect("the signing key", results[0].parameters["keyid"], key_id)
                 self.nonces.append(results[0].nonce)
-            except Exception as fault:
-                self.faults.append(repr(fault))
+            except Exception as error:
+                self.errors.append(repr(error))
                 return 401, {}
-            told = json.loads(body)["notices"]
-            self.notices += told
-            return 200, {"answers": [{"order_id": one["order_id"], "result": "accepted"} for one in told]}
+            webhooks = json.loads(body)["notices"]
+            self.webhooks += webhooks
+            return 200, {"answers": [{"order_id": one["order_id"], "result": "accepted"} for one in webhooks]}
 
-    def believe(self, shown):
-        """The platform's public keys, as it shows them."""
+    def trust_keys(self, published):
+        """Trusts the platform's published keys."""
         from cryptography.hazmat.primitives.asymmetric import ed25519
 
-        expect("keys that sign", [key["status"] for key in shown], ["signs", "published"])
+        expect("the statuses of the keys", [key["status"] for key in published], ["signs", "published"])
         self.keys = {}
-        for key in shown:
+        for key in published:
             raw = key["public_key"]
             public = raw[2:] if key["algorithm"] == "sm2-sm3" else ed25519.Ed25519PublicKey.from_public_bytes(bytes.fromhex(raw))
             self.keys[key["key_id"]] = key["algorithm"], public
@@ -173,39 +173,39 @@ class Shop:
 
     def __init__(self, province):
         self.province = province
-        self.told = Told()
-        self.told.believe(province.must("GET", "/v1/keys")["keys"])
-        self.sp = Partner(province, "peer", self.told.url)
-        self.other = Partner(province, "other", self.told.url)
+        self.endpoint = WebhookEndpoint()
+        self.endpoint.trust_keys(province.request_ok("GET", "/v1/keys")["keys"])
+        self.sp = Partner(province, "peer", self.endpoint.url)
+        self.other = Partner(province, "other", self.endpoint.url)
         self.keys = {name: self.sp.set_key(name, Key(name)) for name in algorithms()}
         self.key = self.keys["ed25519"]
-        self.theirs = self.other.set_key("ed25519", Key("ed25519"))
+        self.other_key = self.other.set_key("ed25519", Key("ed25519"))
         self.product = self.upload(self.sp)
         self.buyer = "18900800001"
         body = {"msisdn": self.buyer, "kind": "virtual", "payment_password": PASSWORD, "daily_limit": "5000.00"}
-        account = province.must("POST", "/v1/accounts", body)["account_id"]
+        account = province.request_ok("POST", "/v1/accounts", body)["account_id"]
         cash = {"method": "cash", "amount": "900.00"}
-        province.must("POST", f"/v1/accounts/{account}/top-ups", cash)
+        province.request_ok("POST", f"/v1/accounts/{account}/top-ups", cash)
 
     def upload(self, partner):
         body = {"sp_id": partner.id, "title": "a song", "application": "pay_per_use", "scope": "local", "price": "1.00"}
         body |= {"delivery_deadline_ms": DAY_MS}
-        product = self.province.must("POST", "/v1/products", body)["product_id"]
-        self.province.must("POST", f"/v1/products/{product}/review", {"decision": "approve"})
-        self.province.must("POST", f"/v1/products/{product}/publish", {})
+        product = self.province.request_ok("POST", "/v1/products", body)["product_id"]
+        self.province.request_ok("POST", f"/v1/products/{product}/review", {"decision": "approve"})
+        self.province.request_ok("POST", f"/v1/products/{product}/publish", {})
         return product
 
     def buy(self):
         body = {"msisdn": self.buyer, "product_id": self.product, "quantity": 1, "account_kind": "virtual"}
-        return self.province.must("POST", "/v1/orders", body | {"payment_password": PASSWORD, "channel": "app"})["order_id"]
+        return self.province.request_ok("POST", "/v1/orders", body | {"payment_password": PASSWORD, "channel": "app"})["order_id"]
 
-    def comes_to(self, order, status):
-        look = lambda: self.province.must("GET", f"/v1/orders/{order}")["status"] == status
-        until(f"{order} is {status}", TIMEOUT, look)
+    def wait_for_status(self, order, status):
+        has_status = lambda: self.province.request_ok("GET", f"/v1/orders/{order}")["status"] == status
+        until(f"{order} is {status}", TIMEOUT, has_status)
 
     def delivered(self):
         order = self.buy()
-        self.comes_to(order, "delivered")
+        self.wait_for_status(order, "delivered")
         return order
 
 
@@ -218,53 +218,53 @@ def shop(request, mpss, workdir):
 
 def test_webhooks_are_signed_and_carry_their_event_numbers(shop):
     orders = [shop.delivered() for _ in range(5)]
-    expect("faults the library found", shop.told.faults, [])
-    seen = {one["order_id"]: one["event_number"] for one in shop.told.notices}
+    expect("verification errors", shop.endpoint.errors, [])
+    observed = {one["order_id"]: one["event_number"] for one in shop.endpoint.webhooks}
     numbers = {e["order_id"]: e["number"] for e in shop.sp.events(shop.key) if e["kind"] == "deliver"}
-    expect("the numbers in notices and events", [seen[one] for one in orders], [numbers[one] for one in orders])
-    expect("nonces that came twice", len(shop.told.nonces) - len(set(shop.told.nonces)), 0)
+    expect("the event numbers in webhooks and events", [observed[one] for one in orders], [numbers[one] for one in orders])
+    expect("reused nonces", len(shop.endpoint.nonces) - len(set(shop.endpoint.nonces)), 0)
 
 
 @pytest.mark.parametrize("name", ["hmac-sha256", "ed25519", "sm2-sm3"])
 def test_signed_requests_are_accepted_at_every_node(shop, name):
     key, order = shop.keys[name], shop.delivered()
     for node in shop.province.nodes:
-        expect("status", shop.sp.must(key, "GET", f"/v1/sp/orders/{order}", node=node)["status"], "delivered")
+        expect("status", shop.sp.request_ok(key, "GET", f"/v1/sp/orders/{order}", node=node)["status"], "delivered")
     parts = ("@method", "@authority", "@path", "@query")
-    expect("by parts", shop.sp.ask(key, "GET", "/v1/sp/events?limit=1", covered=parts)[0], 200)
+    expect("a signature over separate URI components", shop.sp.request(key, "GET", "/v1/sp/events?limit=1", covered=parts)[0], 200)
     body = {"amount": "0.25", "reason": "a scratch"}
     request = next(shop.sp.requests)
-    first = shop.sp.must(key, "POST", f"/v1/sp/orders/{order}/refunds", body, request_id=request)
+    first = shop.sp.request_ok(key, "POST", f"/v1/sp/orders/{order}/refunds", body, request_id=request)
     for node in shop.province.nodes:
-        again = shop.sp.must(key, "POST", f"/v1/sp/orders/{order}/refunds", body, request_id=request, node=node)
+        again = shop.sp.request_ok(key, "POST", f"/v1/sp/orders/{order}/refunds", body, request_id=request, node=node)
         expect("the same request again", again, first)
-    known = shop.sp.must(key, "GET", f"/v1/sp/requests/{request}")
+    known = shop.sp.request_ok(key, "GET", f"/v1/sp/requests/{request}")
     expect("the request", (known["status"], known["refund_id"]), ("done", first["refund_id"]))
     reversal = {"reason": "sold out"}
-    expect("a refunded one", shop.sp.ask(key, "POST", f"/v1/sp/orders/{order}/reversal", reversal)[0], 422)
+    expect("the reversal of a refunded order", shop.sp.request(key, "POST", f"/v1/sp/orders/{order}/reversal", reversal)[0], 422)
     whole = shop.delivered()
-    done = shop.sp.must(key, "POST", f"/v1/sp/orders/{whole}/reversal", reversal)
+    done = shop.sp.request_ok(key, "POST", f"/v1/sp/orders/{whole}/reversal", reversal)
     expect("reversed", done["status"], "reversed")
-    status, answer = shop.other.ask(shop.theirs, "GET", f"/v1/sp/orders/{order}")
-    expect("another SP's look", (status, answer["code"]), (404, "order_not_found"))
+    status, response = shop.other.request(shop.other_key, "GET", f"/v1/sp/orders/{order}")
+    expect("a read by another SP", (status, response["code"]), (404, "order_not_found"))
 
 
 def test_tampered_requests_are_refused_with_their_codes(shop):
     order, node = shop.delivered(), shop.province.nodes[0]
     path = f"/v1/sp/orders/{order}/refunds"
     body = {"amount": "0.10", "reason": "tampered"}
-    spare = shop.sp.set_key("ended", Key("ed25519"))
-    shop.sp.end_key("ended")
+    revoked = shop.sp.set_key("ended", Key("ed25519"))
+    shop.sp.revoke_key("ended")
     later = shop.sp.set_key("later", Key("ed25519"), good_from="2199-01-01T00:00:00+08:00")
 
-    def sign(key=shop.key, **how):
-        return shop.sp.signed(key, "POST", node, path, body, **how)
+    def sign(key=shop.key, **options):
+        return shop.sp.signed(key, "POST", node, path, body, **options)
 
-    def sent(message, content, to=node, **how):
-        return shop.sp.send(to, message, content, **how)
+    def sent(message, content, to=node, **options):
+        return shop.sp.send(to, message, content, **options)
 
-    def changed(name, value, **how):
-        message, content = sign(**how)
+    def changed(name, value, **options):
+        message, content = sign(**options)
         if value is None:
             del message.headers[name]
         else:
@@ -335,7 +335,7 @@ def test_tampered_requests_are_refused_with_their_codes(shop):
         ("another body", other_body, "digest_mismatch"),
         ("another body with its digest", other_body_and_digest, "signature_wrong"),
         ("no digest", lambda: changed("Content-Digest", None), "digest_missing"),
-        ("a digest nobody knows", lambda: changed("Content-Digest", "md5=:AAAA:"), "signature_malformed"),
+        ("an unknown digest algorithm", lambda: changed("Content-Digest", "md5=:AAAA:"), "signature_malformed"),
         ("the digest not covered", lambda: without("content-digest"), "signature_incomplete"),
         ("the method not covered", lambda: without("@method"), "signature_incomplete"),
         ("the target not covered", lambda: without("@target-uri"), "signature_incomplete"),
@@ -344,42 +344,42 @@ def test_tampered_requests_are_refused_with_their_codes(shop):
         ("six minutes from now", lambda: sent(*sign(shift_s=360)), "signature_from_future"),
         ("no nonce", lambda: sent(*sign(nonce=None)), "signature_incomplete"),
         ("the same signature twice", replayed, "signature_replayed"),
-        ("a bit of the signature", wrong_signature, "signature_wrong"),
+        ("a flipped bit in the signature", wrong_signature, "signature_wrong"),
         ("two signatures", two_signatures, "signature_malformed"),
-        ("another key under this name", lambda: sent(*sign(fresh, key_id=shop.key.id)), "signature_wrong"),
-        ("another SP's name for it", lambda: sent(*sign(key_id=shop.theirs.id)), "signature_wrong"),
-        ("a key nobody has", lambda: sent(*sign(key_id=f"{shop.sp.id}/nobody")), "unknown_key"),
-        ("another algorithm's word", other_alg, "algorithm_mismatch"),
+        ("another key under this key id", lambda: sent(*sign(fresh, key_id=shop.key.id)), "signature_wrong"),
+        ("another SP's key id", lambda: sent(*sign(key_id=shop.other_key.id)), "signature_wrong"),
+        ("an unknown key", lambda: sent(*sign(key_id=f"{shop.sp.id}/nobody")), "unknown_key"),
+        ("a changed alg parameter", other_alg, "algorithm_mismatch"),
         ("another algorithm", lambda: sent(*sign(shop.keys["hmac-sha256"], key_id=shop.key.id)), "algorithm_mismatch"),
-        ("an ended key", lambda: sent(*sign(spare)), "key_not_good"),
-        ("a key before its time", lambda: sent(*sign(later)), "key_not_good"),
+        ("a revoked key", lambda: sent(*sign(revoked)), "key_not_good"),
+        ("a key that is not valid yet", lambda: sent(*sign(later)), "key_not_good"),
     ]
-    wrong = []
+    failures = []
     for title, case, code in cases:
-        status, answer = case()
-        if (status, answer["code"]) != (401, code):
-            wrong.append(f"{title}: {status} {answer['code']}, not {code}")
-    expect("otherwise", wrong, [])
-    refunded = shop.sp.must(shop.key, "GET", f"/v1/sp/orders/{order}")["refunded"]
-    expect("what was refunded, by the one that was taken once", refunded, "0.10")
+        status, response = case()
+        if (status, response["code"]) != (401, code):
+            failures.append(f"{title}: {status} {response['code']}, not {code}")
+    expect("cases with an unexpected response", failures, [])
+    refunded = shop.sp.request_ok(shop.key, "GET", f"/v1/sp/orders/{order}")["refunded"]
+    expect("the refunded amount, from the only accepted request", refunded, "0.10")
 
 
 def test_key_rotation_refuses_no_request(shop):
     chain = [shop.sp.set_key("turn-0", Key("ed25519"))]
-    stop, asked, refused, last_key = threading.Event(), [], [], {}
+    stop, used_keys, refused, last_key = threading.Event(), [], [], {}
 
-    def asking():
+    def send_requests():
         nodes = itertools.cycle(shop.province.nodes)
         while not stop.is_set():
             key, node = chain[-1], next(nodes)
             message, content = shop.sp.signed(key, "GET", node, "/v1/sp/events?limit=1")
-            status, answer = shop.sp.send(node, message, content)
-            asked.append(key.id)
+            status, response = shop.sp.send(node, message, content)
+            used_keys.append(key.id)
             last_key[threading.current_thread()] = key
             if status != 200:
-                refused.append((key.id, status, answer))
+                refused.append((key.id, status, response))
 
-    threads = [threading.Thread(target=asking) for _ in range(2)]
+    threads = [threading.Thread(target=send_requests) for _ in range(2)]
     for thread in threads:
         thread.start()
     try:
@@ -387,69 +387,69 @@ def test_key_rotation_refuses_no_request(shop):
             before = chain[-1]
             chain.append(shop.sp.set_key(f"turn-{turn}", Key(name)))
             until("no request with the old key is in flight", TIMEOUT, lambda: all(last_key.get(one) is chain[-1] for one in threads))
-            shop.sp.end_key(before.id.split("/")[1])
-            seen = len(asked)
-            until("it goes on", TIMEOUT, lambda: len(asked) >= seen + 10)
+            shop.sp.revoke_key(before.id.split("/")[1])
+            observed = len(used_keys)
+            until("requests continue", TIMEOUT, lambda: len(used_keys) >= observed + 10)
     finally:
-        stop.set()
+        stop.registration()
         for thread in threads:
             thread.join()
     expect("refused requests", refused, [])
-    expect("keys that were used", len(set(asked)), len(chain))
+    expect("keys that were used", len(set(used_keys)), len(chain))
 
 
 def test_missed_events_are_complete_and_ordered_after_leader_kill(shop):
     # Events of earlier tests must not be among those that are missed.
     shop.delivered()
-    shop.told.silent = True
+    shop.endpoint.is_down = True
     last = shop.sp.events(shop.key)[-1]["number"]
     orders = [shop.buy() for _ in range(24)]
     for order in orders[::4]:
-        shop.province.must("POST", f"/v1/orders/{order}/reversal", {"reason": "the subscriber changed his mind"})
+        shop.province.request_ok("POST", f"/v1/orders/{order}/reversal", {"reason": "the subscriber changed his mind"})
     leader = shop.province.leader()
     shop.province.kill(leader)
     shop.province.leader()
     more = [shop.buy() for _ in range(12)]
     for order in more[::3]:
-        shop.province.must("POST", f"/v1/orders/{order}/reversal", {"reason": "the subscriber changed his mind"})
+        shop.province.request_ok("POST", f"/v1/orders/{order}/reversal", {"reason": "the subscriber changed his mind"})
     missed = shop.sp.events(shop.key, last)
 
-    wanted = {}
+    expected = {}
     for order in orders + more:
-        gone = order in orders[::4] + more[::3]
-        wanted[order] = ["deliver", "cancelled", "reversed"] if gone else ["deliver"]
+        is_reversed = order in orders[::4] + more[::3]
+        expected[order] = ["deliver", "cancelled", "reversed"] if is_reversed else ["deliver"]
     found = {}
     for event in missed:
         found.setdefault(event["order_id"], []).append(event["kind"])
-    expect("what was missed, order by order", found, wanted)
+    expect("the missed events of each order", found, expected)
     expect("the numbers", [e["number"] for e in missed], list(range(last + 1, last + 1 + len(missed))))
     firsts = [e["order_id"] for e in missed if e["kind"] == "deliver"]
-    expect("the order in which they were taken", firsts, orders + more)
+    expect("the sequence of the orders", firsts, orders + more)
 
-    # The one that was dead comes back, and tells the same, as every other node does; in whatever pages.
+    # The restarted leader returns the same events as every other node, at any page size.
     shop.province.start(leader)
     shop.province.wait_ready(leader)
     for node, limit in zip(shop.province.nodes, (1, 10, 1000)):
         expect(f"at {node}", shop.sp.events(shop.key, last, node=node, limit=limit), missed)
     old = missed[len(missed) // 2]["number"]
-    expect("from an old number once more", shop.sp.events(shop.key, old), [e for e in missed if e["number"] > old])
+    expect("the events after an earlier number", shop.sp.events(shop.key, old), [e for e in missed if e["number"] > old])
 
-    # What it reads by number it may answer by number; what is told it then is nothing new.
+    # The SP can confirm deliveries that it learned of from events. Later webhooks then add nothing.
     for event in missed:
-        if event["kind"] == "deliver" and wanted[event["order_id"]] == ["deliver"]:
+        if event["kind"] == "deliver" and expected[event["order_id"]] == ["deliver"]:
             path = f"/v1/sp/orders/{event['order_id']}/delivery"
-            answer = shop.sp.must(shop.key, "POST", path, {"result": "accepted"})
-            expect("delivered", answer["status"], "delivered")
-    shop.told.silent = False
-    kept = [order for order in orders + more if wanted[order] == ["deliver"]]
+            response = shop.sp.request_ok(shop.key, "POST", path, {"result": "accepted"})
+            expect("delivered", response["status"], "delivered")
+    shop.endpoint.is_down = False
+    remaining = [order for order in orders + more if expected[order] == ["deliver"]]
     after = shop.sp.events(shop.key, missed[-1]["number"])
-    expect("and then", [(e["order_id"], e["kind"]) for e in after], [(order, "delivered") for order in kept])
+    expect("the events after the confirmations", [(e["order_id"], e["kind"]) for e in after], [(order, "delivered") for order in remaining])
     waiting = threading.Thread(target=lambda: (time.sleep(1), shop.buy()))
     waiting.start()
-    page = shop.sp.must(shop.key, "GET", f"/v1/sp/events?after={after[-1]['number']}", prefer="wait=50")
+    page = shop.sp.request_ok(shop.key, "GET", f"/v1/sp/events?after={after[-1]['number']}", prefer="wait=50")
     waiting.join()
-    expect("who waits hears of the next", [e["kind"] for e in page["events"]][:1], ["deliver"])
+    expect("a long poll returns the next event", [e["kind"] for e in page["events"]][:1], ["deliver"])
 
 
 def test_no_webhook_so_far_failed_verification(shop):
-    assert shop.told.faults == []
+    assert shop.endpoint.errors == []

@@ -24,8 +24,8 @@ import pytest
 
 from support.checks import TIMEOUT, CheckFailed, expect, json_server, until
 from support.processes import run
-from support.secure_demo import Door, Pages, code_of
-from support.tls_nation import AT_ROOT, Nation
+from support.secure_demo import ListenerClient, PageClient, code_of
+from support.tls_nation import ROOT_OPTIONS, Nation
 
 # Purchases per second while certificates are rotated.
 RATE = 10
@@ -54,17 +54,17 @@ def openssl(line, **more):
 
 
 def certificate(name, ca=None, days=(-1, 1), alias=None):
-    """A file with certificate, CA and key for `NAME.mpss.internal`; self-signed without a CA."""
-    made = f"made-{next(NUMBERS)}"
-    new = f"req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout {made}.key -subj /CN={made}"
+    """Creates a file with certificate, CA and key for `NAME.mpss.internal`. Without `ca` the certificate is self-signed."""
+    stem = f"made-{next(NUMBERS)}"
+    new = f"req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout {stem}.key -subj /CN={stem}"
     new += f" -addext subjectAltName={alias or f'DNS:{name}.mpss.internal'}"
-    openssl(f"{new} -out {made}.csr")
+    openssl(f"{new} -out {stem}.csr")
     start, end = (time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() + day * 86_400)) for day in days)
-    by = f"-cert {ca}.answer -keyfile {ca}.key" if ca else f"-selfsign -keyfile {made}.key"
-    openssl(f"ca -config ca.cnf -batch -notext -rand_serial {by} -startdate {start} -enddate {end} -in {made}.csr -out {made}.pem")
-    with open(f"{made}.pem", "a") as file:
-        file.write((openssl(f"x509 -in {ca}.answer") if ca else "") + Path(f"{made}.key").read_text())
-    return f"{made}.pem"
+    by = f"-cert {ca}.answer -keyfile {ca}.key" if ca else f"-selfsign -keyfile {stem}.key"
+    openssl(f"ca -config ca.cnf -batch -notext -rand_serial {by} -startdate {start} -enddate {end} -in {stem}.csr -out {stem}.pem")
+    with open(f"{stem}.pem", "a") as file:
+        file.write((openssl(f"x509 -in {ca}.answer") if ca else "") + Path(f"{stem}.key").read_text())
+    return f"{stem}.pem"
 
 
 def crc32c(data):
@@ -77,8 +77,11 @@ def crc32c(data):
 
 
 def frame(sender, to_disk=0, kind=11):
-    """60 bytes for replica 1 of 44. With a disk that is not its own they stop it, if they are believed; without one they name
-    another group, and are merely answered."""
+    """Returns a 60-byte Raft frame for replica 1 of province 44.
+
+    With a foreign `to_disk`, an accepted frame stops the replica. Without one, the frame names another group and only
+    gets a response.
+    """
     envelope = struct.pack("<BBB5Q", 1, kind, 44, 0 if to_disk else 7, sender, 7, 1, to_disk)
 
     def with_checksum(checksum):
@@ -92,16 +95,16 @@ def post(path, body):
     return f"POST {path} HTTP/1.1\r\nhost: x\r\ncontent-length: {len(text)}\r\n\r\n{text}".encode()
 
 
-def connect(node, door, presented, name="n1.44"):
+def connect(node, listener, presented, name="n1.44"):
     context = ssl.create_default_context(cafile="root/root.pem")
     context.verify_flags |= ssl.VERIFY_X509_STRICT
     context.load_cert_chain(presented)
-    plain = socket.create_connection((node.host, node.ports[door]), TIMEOUT)
+    plain = socket.create_connection((node.host, node.ports[listener]), TIMEOUT)
     return context.wrap_socket(plain, server_hostname=f"{name}.mpss.internal")
 
 
-def answer_to(connection, request):
-    """The first bytes that come back; none when the connection is ended instead."""
+def send_and_receive(connection, request):
+    """Sends a request, and returns the first bytes of the response, or nothing if the connection is closed."""
     try:
         connection.sendall(request)
         return connection.recv(4_096)
@@ -109,73 +112,73 @@ def answer_to(connection, request):
         return b""
 
 
-class Trial:
+class TlsFixture:
     def __init__(self, nation):
         self.nation, self.node = nation, nation.nodes["44"][0]
         self.delivered, self.buyers, self.products = set(), {}, {}
         self.harmless = {"raft": frame(2), "peer": b"GET /peer/v1/seal-key HTTP/1.1\r\nhost: x\r\n\r\n"}
 
     def set_up(self):
-        # The shop speaks HTTPS, by a certificate that the nodes' machine trusts.
+        # The shop serves HTTPS with a certificate that the nodes trust through SSL_CERT_FILE.
         shop = certificate("shop", alias="IP:127.0.0.1")
         self.environment = {"SSL_CERT_FILE": shop}
         self.nation.start(self.environment)
         self.nation.join()
-        sp = self.node.must("/v1/sps", {"name": "Tea", "notice_url": json_server(self.deliver, shop) + "/notices"})["sp_id"]
+        sp = self.node.request_ok("/v1/sps", {"name": "Tea", "notice_url": json_server(self.deliver, shop) + "/notices"})["sp_id"]
         self.sp = sp
         for code, scope in (("44", "local"), ("51", "roaming")):
-            goods = {"sp_id": sp, "title": scope, "application": "pay_per_use", "scope": scope, "price": "0.01"}
-            product = self.products[code] = self.node.must("/v1/products", goods)["product_id"]
-            self.node.must(f"/v1/products/{product}/review", {"decision": "approve"})
-            self.node.must(f"/v1/products/{product}/publish", {})
+            terms = {"sp_id": sp, "title": scope, "application": "pay_per_use", "scope": scope, "price": "0.01"}
+            product = self.products[code] = self.node.request_ok("/v1/products", terms)["product_id"]
+            self.node.request_ok(f"/v1/products/{product}/review", {"decision": "approve"})
+            self.node.request_ok(f"/v1/products/{product}/publish", {})
             home, msisdn = self.nation.nodes[code][0], re.search(r"\d{11}", Path(f"{code}/first-sale.sh").read_text())[0]
-            account = home.must("/v1/accounts", {"msisdn": msisdn, "kind": "virtual", "payment_password": PASSWORD})["account_id"]
-            home.must(f"/v1/accounts/{account}/top-ups", {"method": "cash", "amount": "100.00"})
+            account = home.request_ok("/v1/accounts", {"msisdn": msisdn, "kind": "virtual", "payment_password": PASSWORD})["account_id"]
+            home.request_ok(f"/v1/accounts/{account}/top-ups", {"method": "cash", "amount": "100.00"})
             self.buyers[code] = msisdn, account
         transfer = {"transfer_id": time.strftime("T%Y%m%d%H%M%S000-11-00001"), "payer": "13300106243", "epoch": 1}
         transfer |= {"payee": self.buyers["44"][0], "amount_fen": 12_340}
         self.attack = {"raft": frame(2, to_disk=7), "peer": post("/peer/v1/transfers", transfer)}
 
     def deliver(self, _url, _headers, body):
-        notices = json.loads(body)["notices"]
-        self.delivered.update(notice["order_id"] for notice in notices)
-        return 200, {"answers": [{"order_id": notice["order_id"], "result": "accepted"} for notice in notices]}
+        webhooks = json.loads(body)["notices"]
+        self.delivered.update(webhook["order_id"] for webhook in webhooks)
+        return 200, {"answers": [{"order_id": webhook["order_id"], "result": "accepted"} for webhook in webhooks]}
 
     def check_valid_certificates(self):
-        for door, presented in (("raft", certificate("n2.44", CA_44)), ("peer", certificate("n1.51", CA_51))):
-            with connect(self.node, door, presented) as connection:
-                if not answer_to(connection, self.harmless[door]):
-                    raise CheckFailed(f"no answer at {door}")
+        for listener, presented in (("raft", certificate("n2.44", CA_44)), ("peer", certificate("n1.51", CA_51))):
+            with connect(self.node, listener, presented) as connection:
+                if not send_and_receive(connection, self.harmless[listener]):
+                    raise CheckFailed(f"no response from the {listener} listener")
 
-    def refused(self, door, presented, reason, request=None):
+    def expect_refused(self, listener, presented, reason, request=None):
         def count():
-            return self.node.metric("mpss_tls_refused_total", door=door, reason=reason)
+            return self.node.metric("mpss_tls_refused_total", door=listener, reason=reason)
 
         before = count()
-        with connect(self.node, door, presented) as connection:
-            answer = answer_to(connection, request or self.attack[door])
+        with connect(self.node, listener, presented) as connection:
+            response = send_and_receive(connection, request or self.attack[listener])
         statuses = {"not_your_province": b"HTTP/1.1 403", "bad_signature": b"HTTP/1.1 401"}
-        expect(f"{reason} at {door}", answer[:12], statuses.get(reason, b""))
-        until(f"{reason} is counted at {door}", TIMEOUT, lambda: count() > before)
+        expect(f"{reason} at {listener}", response[:12], statuses.get(reason, b""))
+        until(f"{reason} is counted at {listener}", TIMEOUT, lambda: count() > before)
 
     def balance(self, code):
-        """In fen."""
-        account = self.nation.nodes[code][0].must(f"/v1/accounts/{self.buyers[code][1]}")
+        """Returns the balance of the province's buyer, in fen."""
+        account = self.nation.nodes[code][0].request_ok(f"/v1/accounts/{self.buyers[code][1]}")
         return int(account["balance"].replace(".", ""))
 
     def buy(self, number):
-        """Every third buyer is a visitor; each node sells to both."""
+        """Places an order. Every third one is by a roaming subscriber, and each node serves both kinds."""
         code = "44" if number % 3 else "51"
         node = self.nation.nodes["44"][number // 3 % 3]
-        return node.must("/v1/orders", self.order(code))["order_id"]
+        return node.request_ok("/v1/orders", self.order(code))["order_id"]
 
     def order(self, code):
-        goods = {"product_id": self.products[code], "quantity": 1, "channel": "app", "location": "44"}
-        return goods | {"msisdn": self.buyers[code][0], "payment_password": PASSWORD}
+        terms = {"product_id": self.products[code], "quantity": 1, "channel": "app", "location": "44"}
+        return terms | {"msisdn": self.buyers[code][0], "payment_password": PASSWORD}
 
     def serials(self):
         shown = [openssl(f"s_client -connect {node.host}:{node.ports['peer']}", codes=(0, 1)) for node in self.nation.all()]
-        return {openssl("x509 -noout -serial", typed=text) for text in shown}
+        return {openssl("x509 -noout -serial", stdin=text) for text in shown}
 
     def renew(self):
         before = self.serials()
@@ -186,81 +189,81 @@ class Trial:
     def replace_ca(self):
         shutil.copytree("44/tls", "old")
         self.rotate()
-        self.nation.mpss(f"ca sign 44/tls/next/44.request --yes {AT_ROOT}")
+        self.nation.mpss(f"ca sign 44/tls/next/44.request --yes {ROOT_OPTIONS}")
         self.revocation = re.search("mpss (ca revoke .*)", self.rotate())[1]
 
     def rotate(self):
         return self.nation.mpss(f"ca rotate --province 44 --config {self.node.config}")
 
-    def end_old_ca(self):
+    def revoke_old_ca(self):
         old = certificate("n2.44", "old/44")
-        with connect(self.node, "raft", old) as standing:
-            expect("both CAs are valid", bool(answer_to(standing, self.harmless["raft"])), True)
-            self.nation.mpss(f"{self.revocation} --yes {AT_ROOT}")
+        with connect(self.node, "raft", old) as established:
+            expect("both CAs are valid", bool(send_and_receive(established, self.harmless["raft"])), True)
+            self.nation.mpss(f"{self.revocation} --yes {ROOT_OPTIONS}")
             shutil.copy("root/revoked.crl", "44/tls/next")
             expect("the other province", "51: 3 of 3 nodes refuse the old CA" in self.rotate(), True)
-            expect("a standing connection", answer_to(standing, self.harmless["raft"]), b"")
-        for door in self.node.ports:
-            self.refused(door, old, "revoked")
+            expect("an established connection", send_and_receive(established, self.harmless["raft"]), b"")
+        for listener in self.node.ports:
+            self.expect_refused(listener, old, "revoked")
         for node in self.nation.nodes["51"]:
             with connect(node, "peer", old, "51") as connection:
-                expect("the old CA at 51", answer_to(connection, self.harmless["peer"]), b"")
+                expect("the old CA at 51", send_and_receive(connection, self.harmless["peer"]), b"")
 
 
 @pytest.fixture(scope="module")
-def trial(mpss, workdir):
+def tls(mpss, workdir):
     Path("ca.cnf").write_text(OPENSSL_CA)
     Path("index").touch()
-    trial = Trial(Nation(mpss, ["44", "51"]))
+    tls = TlsFixture(Nation(mpss, ["44", "51"]))
     try:
-        trial.set_up()
-        yield trial
+        tls.set_up()
+        yield tls
     finally:
-        for node in trial.nation.all():
+        for node in tls.nation.all():
             node.kill()
 
 
 @pytest.fixture(scope="module")
-def bad_cas(trial):
+def bad_cas(tls):
     """Two more CAs of province 44: one signed by another root, and one revoked."""
-    elsewhere = AT_ROOT.replace("root", "other-root")
-    trial.nation.mpss(f"ca init --nation Other {elsewhere}")
-    foreign, stolen = trial.nation.new_ca("foreign", elsewhere), trial.nation.new_ca("stolen")
-    trial.nation.revoke(stolen)
+    other_root = ROOT_OPTIONS.replace("root", "other-root")
+    tls.nation.mpss(f"ca init --nation Other {other_root}")
+    foreign, stolen = tls.nation.new_ca("foreign", other_root), tls.nation.new_ca("stolen")
+    tls.nation.revoke(stolen)
     return foreign, stolen
 
 
-def test_documented_commands_set_up_a_nation(trial):
-    assert [trial.balance(code) for code in ("44", "51")] == [10_000, 10_000]
+def test_documented_commands_set_up_a_nation(tls):
+    assert [tls.balance(code) for code in ("44", "51")] == [10_000, 10_000]
 
 
-def test_openssl_reads_the_ca_files_and_enforces_name_constraints(trial):
+def test_openssl_reads_the_ca_files_and_enforces_name_constraints(tls):
     openssl("pkey -in root/root.key -passin file:passphrase -noout")
     openssl("pkey -in root/root.key -passin pass:wrong -noout", codes=(1,))
     openssl(f"verify -x509_strict -CAfile root/root.pem -CRLfile root/revoked.crl -crl_check {CA_44}.answer")
-    said = openssl(f"verify -CAfile root/root.pem -untrusted {CA_44}.answer {certificate('n1.51', CA_44)}", codes=(2,))
-    assert "permitted subtree violation" in said
+    output = openssl(f"verify -CAfile root/root.pem -untrusted {CA_44}.answer {certificate('n1.51', CA_44)}", codes=(2,))
+    assert "permitted subtree violation" in output
 
 
-def test_client_without_certificate_is_refused(trial):
-    for door, port in trial.node.ports.items():
+def test_client_without_certificate_is_refused(tls):
+    for listener, port in tls.node.ports.items():
         for version, alert in (("-tls1_3", "alert number 116"), ("-tls1_2", "alert number 70")):
-            said = openssl(f"s_client -connect {trial.node.host}:{port} {version} -quiet", codes=(1,))
-            if alert not in said:
-                raise CheckFailed(f"{door}, {version}: no {alert} in {said}")
-        with socket.create_connection((trial.node.host, port), TIMEOUT) as clear:
-            expect(f"more than an alert at {door}", answer_to(clear, trial.attack[door])[7:], b"")
+            output = openssl(f"s_client -connect {tls.node.host}:{port} {version} -quiet", codes=(1,))
+            if alert not in output:
+                raise CheckFailed(f"{listener}, {version}: no {alert} in {output}")
+        with socket.create_connection((tls.node.host, port), TIMEOUT) as plaintext:
+            expect(f"more than an alert at {listener}", send_and_receive(plaintext, tls.attack[listener])[7:], b"")
     # The alert may come before, while or after the request is sent.
-    url = f"https://{trial.node.host}:{trial.node.ports['peer']}/peer/v1/seal-key"
+    url = f"https://{tls.node.host}:{tls.node.ports['peer']}/peer/v1/seal-key"
     run("curl", "-ksS", "--noproxy", "*", url, codes=(35, 55, 56))
 
 
-def test_valid_certificate_is_accepted(trial):
-    trial.check_valid_certificates()
+def test_valid_certificate_is_accepted(tls):
+    tls.check_valid_certificates()
 
 
-def test_invalid_certificates_are_refused_and_counted_by_reason(trial, bad_cas):
-    (foreign, stolen), balance = bad_cas, trial.balance("44")
+def test_invalid_certificates_are_refused_and_counted_by_reason(tls, bad_cas):
+    (foreign, stolen), balance = bad_cas, tls.balance("44")
     at_both = [
         (certificate("n2.44", CA_44, days=(-2, -1)), "expired"),
         (certificate("n2.44", CA_44, days=(1, 2)), "not_yet_valid"),
@@ -273,33 +276,33 @@ def test_invalid_certificates_are_refused_and_counted_by_reason(trial, bad_cas):
         (certificate("n2.44", stolen), "revoked"),
     ]
     sichuan, code = certificate("n2.51", CA_51), {"serving": "11", "payment_code": "514400000000000000"}
-    cases = [(door, *case) for door in trial.node.ports for case in at_both] + [
+    cases = [(listener, *case) for listener in tls.node.ports for case in at_both] + [
         ("raft", certificate("n2.44", CA_44), "other_replica", frame(1, to_disk=7)),
         ("raft", sichuan, "other_province"),
         ("peer", sichuan, "bad_signature"),
         ("peer", sichuan, "not_your_province", post("/peer/v1/payment-codes", code)),
     ]
     for case in cases:
-        trial.refused(*case)
-    with connect(trial.node, "raft", certificate("n9.44", CA_44)) as outsider:
-        # It may ask for versions, and not append.
-        answer_to(outsider, frame(9, to_disk=7)), answer_to(outsider, frame(9, to_disk=7, kind=1))
-    refusals = until("the refusal is counted", TIMEOUT, lambda: trial.node.metric("mpss_tls_refused_total", reason="not_in_group"))
-    expect("a number outside the group", refusals, 1)
-    expect("health", trial.node.ask("/healthz")[0], 200)
-    expect("the payee's balance", trial.balance("44"), balance)
+        tls.expect_refused(*case)
+    with connect(tls.node, "raft", certificate("n9.44", CA_44)) as non_member:
+        # A non-member may query versions, but may not append.
+        send_and_receive(non_member, frame(9, to_disk=7)), send_and_receive(non_member, frame(9, to_disk=7, kind=1))
+    refusals = until("the refusal is counted", TIMEOUT, lambda: tls.node.metric("mpss_tls_refused_total", reason="not_in_group"))
+    expect("refusals of a non-member", refusals, 1)
+    expect("health", tls.node.request("/healthz")[0], 200)
+    expect("the payee's balance", tls.balance("44"), balance)
 
 
 @pytest.mark.usefixtures("bad_cas")
-def test_operator_mistakes_are_refused_with_a_reason(request, trial):
+def test_operator_mistakes_are_refused_with_a_reason(request, tls):
     Path("guess").write_text("a passphrase that is wrong\n")
-    here = f"--config {trial.node.config}"
+    here = f"--config {tls.node.config}"
     cases = [
-        (f"ca init --nation Again {AT_ROOT}", 2, "a root is never overwritten"),
+        (f"ca init --nation Again {ROOT_OPTIONS}", 2, "a root is never overwritten"),
         ("ca sign post/44.request --yes --dir root --passphrase-file guess", 2, "root.key: the passphrase is wrong"),
-        (f"ca sign post/44.request {AT_ROOT}", 1, "0 of 1 signed"),
-        (f"ca sign post/44.request --yes --days 9999 {AT_ROOT}", 2, "would outlive the root"),
-        (f"ca sign stolen/44.request --yes {AT_ROOT}", 2, "its key was revoked"),
+        (f"ca sign post/44.request {ROOT_OPTIONS}", 1, "0 of 1 signed"),
+        (f"ca sign post/44.request --yes --days 9999 {ROOT_OPTIONS}", 2, "would outlive the root"),
+        (f"ca sign stolen/44.request --yes {ROOT_OPTIONS}", 2, "its key was revoked"),
         (f"ca show {certificate('n1.44', CA_44, days=(0, 13))}", 1, "is valid only until"),
         (f"ca crl import other-root/revoked.crl {here}", 2, "is not signed by 中国电信"),
         (f"join nation post/51.answer {here}", 2, "and this is province 44"),
@@ -307,125 +310,125 @@ def test_operator_mistakes_are_refused_with_a_reason(request, trial):
         (f"join nation foreign/44.answer --key foreign/44.key {here}", 2, "its root differs"),
         (f"join nation stolen/44.answer --key stolen/44.key {here}", 2, "its CA is revoked"),
     ]
-    for line, code, why in cases:
-        said = trial.nation.mpss(line, codes=(code,))
-        if why not in said:
-            raise CheckFailed(f"mpss {line}: no {why!r} in {said}")
+    for line, code, message in cases:
+        output = tls.nation.mpss(line, codes=(code,))
+        if message not in output:
+            raise CheckFailed(f"mpss {line}: no {message!r} in {output}")
     os.chmod(f"{CA_44}.key", 0o644)
     request.addfinalizer(lambda: os.chmod(f"{CA_44}.key", 0o600))
-    trial.node.reload("44.key: it must be open to its owner alone")
-    until("the gauge is 1", TIMEOUT, lambda: trial.node.metric("mpss_tls_files_unusable") == 1)
+    tls.node.reload("44.key: it must be open to its owner alone")
+    until("the gauge is 1", TIMEOUT, lambda: tls.node.metric("mpss_tls_files_unusable") == 1)
 
 
 @pytest.fixture(scope="module")
-def rotation_under_load(trial):
+def rotation_under_load(tls):
     """Renews every certificate and replaces the CA of 44, with purchases running."""
     def load():
-        while not enough.wait(begun + len(purchases) / RATE - time.monotonic()):
-            purchases.append(pool.submit(trial.buy, len(purchases)))
+        while not stop.wait(started + len(purchases) / RATE - time.monotonic()):
+            purchases.append(pool.submit(tls.buy, len(purchases)))
 
-    before = trial.balance("44") + trial.balance("51")
-    purchases, enough, begun = [], threading.Event(), time.monotonic()
+    before = tls.balance("44") + tls.balance("51")
+    purchases, stop, started = [], threading.Event(), time.monotonic()
     with ThreadPoolExecutor(32) as pool:
         loading = pool.submit(load)
         try:
-            for step in (lambda: None, trial.renew, trial.replace_ca, trial.end_old_ca):
+            for step in (lambda: None, tls.renew, tls.replace_ca, tls.revoke_old_ca):
                 step()
                 awaited = len(purchases) + 2 * RATE
                 until("more purchases", TIMEOUT, lambda: len(purchases) > awaited and purchases[awaited].done())
         finally:
-            enough.set()
+            stop.set()
             loading.result()
     orders = {purchase.result() for purchase in purchases}
     return orders, before
 
 
-def test_rotation_under_load_debits_each_purchase_once(trial, rotation_under_load):
+def test_rotation_under_load_debits_each_purchase_once(tls, rotation_under_load):
     orders, before = rotation_under_load
-    until("the shop has heard of every order, by HTTPS", TIMEOUT, lambda: trial.delivered >= orders)
-    expect("fen debited", before - trial.balance("44") - trial.balance("51"), len(orders))
+    until("the shop has a webhook for every order, over HTTPS", TIMEOUT, lambda: tls.delivered >= orders)
+    expect("fen debited", before - tls.balance("44") - tls.balance("51"), len(orders))
 
 
 @pytest.mark.usefixtures("rotation_under_load")
-def test_certificate_of_the_new_ca_is_accepted(trial):
-    trial.check_valid_certificates()
+def test_certificate_of_the_new_ca_is_accepted(tls):
+    tls.check_valid_certificates()
 
 
-def test_key_rotation_keeps_old_values_valid_until_the_old_key_is_removed(trial):
+def test_key_rotation_keeps_old_values_valid_until_the_old_key_is_removed(tls):
     """Follows docs/KEYS.md."""
-    nation, node, buyer = trial.nation, trial.node, trial.buyers["44"][0]
-    first, nodes, door = tomllib.loads(Path(node.config).read_text()), nation.nodes["44"], Door(node.url, "", None)
+    nation, node, buyer = tls.nation, tls.node, tls.buyers["44"][0]
+    first, nodes, listener = tomllib.loads(Path(node.config).read_text()), nation.nodes["44"], ListenerClient(node.url, "", None)
 
     def on_sale(application):
-        terms = {"sp_id": trial.sp, "title": "x", "application": application, "scope": "local", "price": "0.01"}
-        product = node.must("/v1/products", terms)["product_id"]
-        node.must(f"/v1/products/{product}/review", {"decision": "approve"})
-        node.must(f"/v1/products/{product}/publish", {})
+        terms = {"sp_id": tls.sp, "title": "x", "application": application, "scope": "local", "price": "0.01"}
+        product = node.request_ok("/v1/products", terms)["product_id"]
+        node.request_ok(f"/v1/products/{product}/review", {"decision": "approve"})
+        node.request_ok(f"/v1/products/{product}/publish", {})
         return product
 
     def session():
-        return node.must("/v1/sessions", {"msisdn": buyer, "payment_password": PASSWORD})["token"]
+        return node.request_ok("/v1/sessions", {"msisdn": buyer, "payment_password": PASSWORD})["token"]
 
     def bought(product, quantity):
-        order = node.must("/v1/orders", trial.order("44") | {"product_id": product, "quantity": quantity})["order_id"]
-        until("it is delivered", TIMEOUT, lambda: node.must(f"/v1/orders/{order}")["status"] == "delivered")
+        order = node.request_ok("/v1/orders", tls.order("44") | {"product_id": product, "quantity": quantity})["order_id"]
+        until("the order is delivered", TIMEOUT, lambda: node.request_ok(f"/v1/orders/{order}")["status"] == "delivered")
         return order
 
     def restart(some, settings):
         for one in some:
             one.process.terminate()
-            one.start(nation.program, trial.environment | {f"MPSS__{name}": value for name, value in settings.items()})
-            until("the node is back", TIMEOUT, lambda: one.ask("/readyz")[0] == 200)
+            one.start(nation.binary, tls.environment | {f"MPSS__{name}": value for name, value in settings.items()})
+            until("the node has restarted", TIMEOUT, lambda: one.request("/readyz")[0] == 200)
 
-    def says(words, code=0, line="rotate vault"):
-        said = nation.mpss(f"keys {line} --config {node.config}", codes=(code,))
-        if words not in said:
-            raise CheckFailed(f"mpss keys {line}: no {words!r} in {said}")
+    def expect_keys_output(text, code=0, line="rotate vault"):
+        output = nation.mpss(f"keys {line} --config {node.config}", codes=(code,))
+        if text not in output:
+            raise CheckFailed(f"mpss keys {line}: no {text!r} in {output}")
 
-    def upp_is_known(key):
+    def upp_key_accepted(key):
         now = time.time_ns() // 10**6
         signature = hmac.digest(bytes.fromhex(key), f"{now}\nPOST\n/v1/upp/payments\n{{}}".encode(), "sha256").hex()
-        return code_of(door.ask("POST /v1/upp/payments", None, "{}", {"mpss-signature": f"t={now},v1={signature}"}))[1] != "bad_signature"
+        return code_of(listener.request("POST /v1/upp/payments", None, "{}", {"mpss-signature": f"t={now},v1={signature}"}))[1] != "bad_signature"
 
-    def old_ones():
-        """Is a ticket, a cookie, a partner's signature of version 1 taken?"""
-        ticket = door.ask("POST /v1/tickets/check", None, {"code": tickets.pop()["code"]})
-        return [ticket.status == 200, pages.door.ask("GET /accounts", headers=cookie).status == 200, upp_is_known(OLD_UPP)]
+    def old_values_accepted():
+        """Returns whether a ticket, a cookie and a UPP signature made with key version 1 are each accepted."""
+        ticket = listener.request("POST /v1/tickets/check", None, {"code": tickets.pop()["code"]})
+        return [ticket.status == 200, pages.client.request("GET /accounts", headers=cookie).status == 200, upp_key_accepted(OLD_UPP)]
 
     cards = on_sale("card_sale")
     batch = {"batch_id": "b", "cards": [{"number": "80000001", "pin": "123456789012", "expires": str(date.today() + timedelta(30))}]}
-    node.must(f"/v1/products/{cards}/cards", batch)
-    node.must(f"/v1/sps/{trial.sp}/keys", {"key_id": "k", "algorithm": "hmac-sha256", "secret": "ab" * 32})
-    tickets = node.must(f"/v1/orders/{bought(on_sale('ticketing'), 2)}/tickets?msisdn={buyer}", token=session())["tickets"]
-    pages = Pages(Door(f"http://{first['portal']['listen']}", "", None))
-    pages.go("/sign-in"), pages.go("/sign-in", msisdn=buyer, payment_password=trial.order("44")["payment_password"])
+    node.request_ok(f"/v1/products/{cards}/cards", batch)
+    node.request_ok(f"/v1/sps/{tls.sp}/keys", {"key_id": "k", "algorithm": "hmac-sha256", "secret": "ab" * 32})
+    tickets = node.request_ok(f"/v1/orders/{bought(on_sale('ticketing'), 2)}/tickets?msisdn={buyer}", token=session())["tickets"]
+    pages = PageClient(ListenerClient(f"http://{first['portal']['listen']}", "", None))
+    pages.go("/sign-in"), pages.go("/sign-in", msisdn=buyer, payment_password=tls.order("44")["payment_password"])
     cookie = {"cookie": "; ".join(map("=".join, pages.cookies.items()))}
 
-    says("set vault.keys.2")
+    expect_keys_output("set vault.keys.2")
     both = {f"{name}__KEYS__2": NEW for name in NAMES} | {"UPP__DOOR_KEY": OLD_UPP}
     held = both | {f"{name}__GIVE_OUT": "1" for name in NAMES}
     restart(nodes[:1], held)
-    says("missing or different on node 2, 3", 1)
+    expect_keys_output("missing or different on node 2, 3", 1)
     restart(nodes[1:], held)
-    says("set vault.give_out = 0 at node 1, 2, 3", 1)
+    expect_keys_output("set vault.give_out = 0 at node 1, 2, 3", 1)
     restart(nodes, both)
-    expect("version 1 beside version 2", old_ones(), [True] * 3)
-    says("2 values, 2 re-encrypted")
-    says("1, 2, 3", line="list")
+    expect("version 1 beside version 2", old_values_accepted(), [True] * 3)
+    expect_keys_output("2 values, 2 re-encrypted")
+    expect_keys_output("1, 2, 3", line="list")
     digests = {"VAULT__DIGEST_KEY": first["vault"]["key"], "PORTAL__DIGEST_KEY": first["portal"]["session_key"]}
     restart(nodes, both | digests | dict.fromkeys(["VAULT__KEY", "TICKETS__KEY", "PORTAL__SESSION_KEY", "UPP__DOOR_KEY"], ""))
-    says("version 2 of vault alone")
-    expect("version 1 removed", old_ones() + [upp_is_known(NEW)], [False] * 3 + [True])
-    node.must(f"/v1/products/{cards}/cards", batch)
-    expect("the PIN", node.must(f"/v1/orders/{bought(cards, 1)}/cards", {"msisdn": buyer}, session())["cards"][0]["pin"], "123456789012")
+    expect_keys_output("version 2 of vault alone")
+    expect("version 1 removed", old_values_accepted() + [upp_key_accepted(NEW)], [False] * 3 + [True])
+    node.request_ok(f"/v1/products/{cards}/cards", batch)
+    expect("the PIN", node.request_ok(f"/v1/orders/{bought(cards, 1)}/cards", {"msisdn": buyer}, session())["cards"][0]["pin"], "123456789012")
 
 
-def test_revoked_province_is_refused_as_a_server(trial):
-    trial.nation.mpss(f"ca revoke 51 --since 2024-01-01T00:00:00Z --yes {AT_ROOT}")
-    trial.nation.mpss(f"ca crl import root/revoked.crl --config {trial.node.config}")
-    caller = trial.nation.nodes["44"][1]
+def test_revoked_province_is_refused_as_a_server(tls):
+    tls.nation.mpss(f"ca revoke 51 --since 2024-01-01T00:00:00Z --yes {ROOT_OPTIONS}")
+    tls.nation.mpss(f"ca crl import root/revoked.crl --config {tls.node.config}")
+    caller = tls.nation.nodes["44"][1]
     caller.reload()
-    before = trial.balance("51")
-    threading.Thread(target=caller.ask, args=("/v1/orders", trial.order("51"), "cut-off"), daemon=True).start()
-    until("the caller counts it", TIMEOUT, lambda: caller.metric("mpss_tls_refused_total", door="peer", reason="revoked"))
-    expect("the visitor's balance", trial.balance("51"), before)
+    before = tls.balance("51")
+    threading.Thread(target=caller.request, args=("/v1/orders", tls.order("51"), "cut-off"), daemon=True).start()
+    until("the caller counts the refusal", TIMEOUT, lambda: caller.metric("mpss_tls_refused_total", door="peer", reason="revoked"))
+    expect("the visitor's balance", tls.balance("51"), before)

@@ -1,15 +1,15 @@
-"""A province as its callers use it: SPs, subscribers and purchases, and what the finance desk asks of it."""
+"""A client for one province: SPs, subscribers, purchases and finance operations."""
 
 import collections
 import decimal
 
 import read_cdr
-from accounting.door import Door, settles
+from accounting.client import ApiClient, wait_until
 from support.checks import TIMEOUT, expect, fen, yuan
 from support.development import bearer
 
 PASSWORD = "482913"
-# Numbers of each province begin so.
+# Phone number prefix of each province.
 PREFIXES = {"44": "1892200", "51": "1898000", "11": "1891000"}
 Subscriber = collections.namedtuple("Subscriber", "msisdn wallet")
 SETTLE = {"period": "daily", "delay_days": 1, "reserve_ppm": 0, "reserve_days": 30, "payout_min_fen": 0, "debt_days": 30}
@@ -34,26 +34,26 @@ AGREEMENT = {
 
 
 def fen_of(amount):
-    """Of yuan as another's library gives them."""
+    """Converts an amount in yuan, as a third-party library returns it, to fen."""
     return int(decimal.Decimal(str(amount)) * 100)
 
 
-class Province(Door):
+class Province(ApiClient):
     def __init__(self, code, urls, sp_simulator):
         super().__init__(*urls)
         self.code, self.sp_simulator, self.subscribers = code, sp_simulator, 0
 
-    def notice_url(self, name):
+    def webhook_url(self, name):
         return f"{self.sp_simulator}/sps/{name}/notices"
 
     def sp(self, simulated_as, name=None):
-        return self.must("POST /v1/sps", {"name": name or simulated_as, "notice_url": self.notice_url(simulated_as)})["sp_id"]
+        return self.request_ok("POST /v1/sps", {"name": name or simulated_as, "notice_url": self.webhook_url(simulated_as)})["sp_id"]
 
     def product(self, sp, price_fen, title="茶", application="pay_per_use", scope="local"):
         terms = {"sp_id": sp, "title": title, "application": application, "scope": scope, "price": yuan(price_fen)}
-        product = self.must("POST /v1/products", terms | {"delivery_deadline_ms": 600_000})["product_id"]
-        self.must(f"POST /v1/products/{product}/review", {"decision": "approve"})
-        self.must(f"POST /v1/products/{product}/publish", {})
+        product = self.request_ok("POST /v1/products", terms | {"delivery_deadline_ms": 600_000})["product_id"]
+        self.request_ok(f"POST /v1/products/{product}/review", {"decision": "approve"})
+        self.request_ok(f"POST /v1/products/{product}/publish", {})
         return product
 
     def subscriber(self, cash_fen=0):
@@ -61,49 +61,49 @@ class Province(Door):
         msisdn = f"{PREFIXES[self.code]}{self.subscribers:04}"
         subscriber = Subscriber(msisdn, self.account(msisdn, "virtual"))
         if cash_fen:
-            self.cash(subscriber, cash_fen)
+            self.top_up_cash(subscriber, cash_fen)
         return subscriber
 
     def account(self, msisdn, kind):
-        return self.must("POST /v1/accounts", {"msisdn": msisdn, "kind": kind, "payment_password": PASSWORD})["account_id"]
+        return self.request_ok("POST /v1/accounts", {"msisdn": msisdn, "kind": kind, "payment_password": PASSWORD})["account_id"]
 
-    def cash(self, subscriber, amount_fen, agent=None):
-        """Tops up at the built-in agent, or at a new one of this name."""
-        token = agent and self.must(f"PUT /v1/channels/{agent}", {"daily_ceiling": "10000.00", "days": 30})["secret"]
-        self.must(f"POST /v1/accounts/{subscriber.wallet}/top-ups", {"method": "cash", "amount": yuan(amount_fen)}, **bearer(token))
+    def top_up_cash(self, subscriber, amount_fen, agent=None):
+        """Tops up through the built-in agent, or through a new agent named `agent`."""
+        token = agent and self.request_ok(f"PUT /v1/channels/{agent}", {"daily_ceiling": "10000.00", "days": 30})["secret"]
+        self.request_ok(f"POST /v1/accounts/{subscriber.wallet}/top-ups", {"method": "cash", "amount": yuan(amount_fen)}, **bearer(token))
 
-    def raise_ceilings(self):
-        """So that a few subscribers can buy much."""
-        policy = self.must("GET /v1/policy")
+    def raise_limits(self):
+        """Raises the payment limits so that a few subscribers can make many purchases."""
+        policy = self.request_ok("GET /v1/policy")
         high = dict.fromkeys(("per_payment", "daily", "balance"), "1000000.00")
-        ceilings = {kind: dict.fromkeys(tiers, high) for kind, tiers in policy["ceilings"].items()}
-        self.must("PUT /v1/policy", policy | {"version": policy["version"] + 1, "ceilings": ceilings})
+        limits = {kind: dict.fromkeys(tiers, high) for kind, tiers in policy["ceilings"].items()}
+        self.request_ok("PUT /v1/policy", policy | {"version": policy["version"] + 1, "ceilings": limits})
 
     def order(self, subscriber, product, kind="virtual", quantity=1):
-        return self.must("POST /v1/orders", purchase(subscriber, product, kind, quantity))["order_id"]
+        return self.request_ok("POST /v1/orders", purchase(subscriber, product, kind, quantity))["order_id"]
 
-    def buy(self, *what, **how):
-        """The id of the delivered order."""
-        order = self.order(*what, **how)
-        self.status_of(f"/v1/orders/{order}", "delivered")
+    def buy(self, *arguments, **options):
+        """Places an order, waits for its delivery, and returns its id."""
+        order = self.order(*arguments, **options)
+        self.wait_for_status(f"/v1/orders/{order}", "delivered")
         return order
 
     def refund(self, order, amount_fen):
-        refund = self.must(f"POST /v1/orders/{order}/refunds", {"amount": yuan(amount_fen), "reason": "not as described"})["refund_id"]
-        settles(f"{refund} is paid", lambda: self.must(f"GET /v1/orders/{order}"), lambda seen: seen["refund_pending"] == "0.00")
+        refund = self.request_ok(f"POST /v1/orders/{order}/refunds", {"amount": yuan(amount_fen), "reason": "not as described"})["refund_id"]
+        wait_until(f"{refund} is paid", lambda: self.request_ok(f"GET /v1/orders/{order}"), lambda body: body["refund_pending"] == "0.00")
         return refund
 
     def prize(self, sp, order, subscriber, amount_fen, kind):
-        self.must(f"POST /v1/sps/{sp}/prize-pool", {"amount": yuan(amount_fen), "direction": "in"})
+        self.request_ok(f"POST /v1/sps/{sp}/prize-pool", {"amount": yuan(amount_fen), "direction": "in"})
         award = {"sp_id": sp, "reference": "0001", "order_id": order, "msisdn": subscriber.msisdn, "prize": yuan(amount_fen)}
-        return self.must("POST /v1/awards", award | {"account_kind": kind})["award_id"]
+        return self.request_ok("POST /v1/awards", award | {"account_kind": kind})["award_id"]
 
     def credit(self, account):
         """The balance of a ledger account in fen, positive in credit."""
-        rows = self.must("GET /v1/trial-balance")["accounts"]
+        rows = self.request_ok("GET /v1/trial-balance")["accounts"]
         return sum(fen(row["credit"]) - fen(row["debit"]) for row in rows if row["name"] == account)
 
-    def agree(self, counterparty, day, **terms):
+    def set_agreement(self, counterparty, day, **terms):
         self.change(f"/v1/agreements/{counterparty}", AGREEMENT | {"counterparty": counterparty, "valid_from": str(day)} | terms)
 
     def payout_account(self, sp, number, name="广州茶业有限公司"):
@@ -112,26 +112,26 @@ class Province(Door):
     def custody_account(self):
         self.change("/v1/accounting-policy", {"custody_account": {"name": "移动支付平台", "bank": "102100099996", "number": "3602000001"}})
 
-    def checked(self, day, seconds=TIMEOUT):
-        """The day, once K1 to K9 hold."""
-        seen = self.status_of(f"/v1/accounting/days/{day}", "checked", "netted", "certified", seconds=seconds)
-        expect(f"the checks of {day} in {self.code}", {(check["id"], check["ok"]) for check in seen["checks"]}, {(f"K{n}", True) for n in range(1, 10)})
-        return seen
+    def wait_checked(self, day, seconds=TIMEOUT):
+        """Waits until the day is checked, asserts that K1 to K9 hold, and returns the day."""
+        body = self.wait_for_status(f"/v1/accounting/days/{day}", "checked", "netted", "certified", seconds=seconds)
+        expect(f"the checks of {day} in {self.code}", {(check["id"], check["ok"]) for check in body["checks"]}, {(f"K{n}", True) for n in range(1, 10)})
+        return body
 
     def cdr_rows(self):
         rows = []
-        while page := self.must(f"GET /v1/cdr-files?after={len(rows)}&limit=100")["files"]:
+        while page := self.request_ok(f"GET /v1/cdr-files?after={len(rows)}&limit=100")["files"]:
             rows += page
         return rows
 
     def cdr_files(self):
-        """All that are closed, each verified and following the one before."""
+        """Returns all closed CDR files, after verifying each and their sequence."""
         files = []
         for row in self.cdr_rows():
-            answer = self.ask(f"GET /v1/cdr-files/{row['number']}")
-            expect(f"CDR file {row['number']}", answer.status, 200)
-            file = read_cdr.read(answer.body)
-            expect("its ETag", answer.headers["etag"].strip('"'), file.sha256)
+            response = self.request(f"GET /v1/cdr-files/{row['number']}")
+            expect(f"CDR file {row['number']}", response.status, 200)
+            file = read_cdr.read(response.body)
+            expect("its ETag", response.headers["etag"].strip('"'), file.sha256)
             expect("its row", [row[key] for key in ("name", "first", "last", "records")], [file.name, file.first, file.last, len(file.records)])
             if files:
                 read_cdr.follows(files[-1], file)
@@ -139,13 +139,13 @@ class Province(Door):
         return files
 
     def cdrs(self, day):
-        """The records of a day that is cut."""
-        self.checked(day)
+        """Waits until the day is checked, and returns its CDRs."""
+        self.wait_checked(day)
         return [cdr for file in self.cdr_files() if file.day == f"{day:%Y%m%d}" for cdr in file.records]
 
     def alarms(self):
-        """The codes that the metric of any node holds."""
-        lines = [line for url in self.urls for line in self.once(url, "GET /metrics").body.decode().splitlines()]
+        """Returns the alarm codes that are active in the metrics of any node."""
+        lines = [line for url in self.urls for line in self.request_once(url, "GET /metrics").body.decode().splitlines()]
         return {line.split('code="')[1].split('"')[0] for line in lines if line.startswith("mpss_accounting_alarm{") and float(line.split()[-1])}
 
 

@@ -1,4 +1,4 @@
-"""`mpss demo` as an empty country whose clock is moved. It begins on the eve of the day D, on which terms are set that count from D."""
+"""`mpss demo` without data and with a controllable clock. It starts on the day before D, so that terms can take effect on D."""
 
 import datetime
 import hashlib
@@ -10,7 +10,7 @@ import time
 from pathlib import Path
 
 from accounting.business import PASSWORD, Province
-from accounting.door import Door
+from accounting.client import ApiClient
 from support.checks import TIMEOUT, until
 from support.processes import DemoProcess
 
@@ -24,18 +24,18 @@ class Demo(DemoProcess):
         super().__init__(mpss, parent, *arguments, settings=settings, starts_at=f"{EVE}T09:00:00+08:00")
         simulators = self.ready["simulators"]
         self.provinces = {code: Province(code, urls, simulators["sp"]) for code, urls in self.ready["provinces"].items()}
-        self.here, self.away, self.national = self.provinces["44"], self.provinces["51"], Door(*self.ready["national"])
-        self.clock, self.sps, self.sms, self.bank, self.recharge = (Door(simulators[name]) for name in ("clock", "sp", "sms", "bank", "recharge"))
+        self.here, self.away, self.national = self.provinces["44"], self.provinces["51"], ApiClient(*self.ready["national"])
+        self.clock, self.sps, self.sms, self.bank, self.recharge = (ApiClient(simulators[name]) for name in ("clock", "sp", "sms", "bank", "recharge"))
 
-    def move(self, day, time_of_day="09:00:00", **province):
-        self.clock.must("PUT /simulator/clock", {"at": f"{day}T{time_of_day}+08:00", **province})
+    def set_clock(self, day, time_of_day="09:00:00", **province):
+        self.clock.request_ok("PUT /simulator/clock", {"at": f"{day}T{time_of_day}+08:00", **province})
 
     def now(self, province):
-        return datetime.datetime.fromisoformat(self.clock.must("GET /simulator/clock")["provinces"][province])
+        return datetime.datetime.fromisoformat(self.clock.request_ok("GET /simulator/clock")["provinces"][province])
 
-    def texts(self, subscriber):
-        """All that the subscriber was told, as one text."""
-        return json.dumps(self.sms.ask(f"GET /simulator/sms/{subscriber.msisdn}").body, ensure_ascii=False, default=str)
+    def sms_text(self, subscriber):
+        """Returns all SMS to the subscriber as one string."""
+        return json.dumps(self.sms.request(f"GET /simulator/sms/{subscriber.msisdn}").body, ensure_ascii=False, default=str)
 
     def card_holder(self, mode="real_time"):
         """A new subscriber of 44 with a bound bank card."""
@@ -44,13 +44,13 @@ class Demo(DemoProcess):
         binding, at = card | {"msisdn": subscriber.msisdn, "holder_checked": True}, int(time.time() * 1000)
         signed = f"{at}\nPOST\n/v1/bank/bindings\n{json.dumps(binding)}".encode()
         mac = hmac.new(bytes.fromhex(self.ready["door_keys"]["bank"]), signed, hashlib.sha256).hexdigest()
-        self.here.must("POST /v1/bank/bindings", binding, mpss_signature=f"t={at},v1={mac}")
-        code = until("the code is texted", TIMEOUT, lambda: re.search(r"(?<![\d.-])\d{6}(?![\d-])", self.texts(subscriber)))[0]
-        self.here.must("POST /v1/bindings/confirm", {"msisdn": subscriber.msisdn, "code": code, "payment_password": PASSWORD})
+        self.here.request_ok("POST /v1/bank/bindings", binding, mpss_signature=f"t={at},v1={mac}")
+        code = until("the SMS with the code arrives", TIMEOUT, lambda: re.search(r"(?<![\d.-])\d{6}(?![\d-])", self.sms_text(subscriber)))[0]
+        self.here.request_ok("POST /v1/bindings/confirm", {"msisdn": subscriber.msisdn, "code": code, "payment_password": PASSWORD})
         return subscriber
 
-    def card_manner(self, subscriber, manner):
-        self.bank.must(f"PUT /simulator/bank/cards/{card_of(subscriber)}/manner", manner)
+    def set_card_faults(self, subscriber, faults):
+        self.bank.request_ok(f"PUT /simulator/bank/cards/{card_of(subscriber)}/manner", faults)
 
     def cpu_seconds(self):
         user, system = Path(f"/proc/{self.child.pid}/stat").read_text().rsplit(")", 1)[1].split()[11:13]

@@ -1,4 +1,4 @@
-"""Many requests over bare keep-alive sockets, so that Python is not what is measured."""
+"""A load generator on raw keep-alive sockets, so that Python is not the bottleneck."""
 
 import collections
 import concurrent.futures
@@ -12,7 +12,7 @@ import urllib.parse
 import uuid
 
 from accounting.business import purchase
-from accounting.door import settles
+from accounting.client import wait_until
 from support.checks import TIMEOUT, CheckFailed
 from support.development import default_token
 
@@ -20,7 +20,7 @@ LENGTH = re.compile(rb"content-length: (\d+)", re.IGNORECASE)
 
 
 def request(line, body):
-    """With `%d` for the number that makes its request id."""
+    """Returns the bytes of a request, with `%d` for the number in its idempotency key."""
     content = json.dumps(body)
     head = f"{line} HTTP/1.1\r\nhost: mpss\r\ncontent-type: application/json\r\ncontent-length: {len(content)}\r\n"
     if token := default_token(*line.split(), content):
@@ -29,16 +29,19 @@ def request(line, body):
 
 
 def leader_url(province):
-    seen = settles("one leads", lambda: province.must("GET /v1/cluster"), lambda seen: seen.get("leader"))
-    return next(replica["http_url"] for replica in seen["replicas"] if replica["node"] == seen["leader"])
+    cluster = wait_until("a leader is elected", lambda: province.request_ok("GET /v1/cluster"), lambda cluster: cluster.get("leader"))
+    return next(replica["http_url"] for replica in cluster["replicas"] if replica["node"] == cluster["leader"])
 
 
 class Load:
-    """Asks the leader for each of the requests, in a thread of its own. A refusal ends it, unless it says to ask again; `put_off` counts those."""
+    """Sends requests to the leader from a background thread, and collects one field of each response.
 
-    def __init__(self, province, requests, keep, connections=32):
-        self.requests, self.keep, self.kept, self.ending = enumerate(requests), re.compile(b'"%s":"([^"]+)"' % keep.encode()), [], False
-        self.asked, self.put_off = {}, collections.Counter()
+    A retryable refusal is retried and counted in `retries`. Any other refusal stops the load.
+    """
+
+    def __init__(self, province, requests, field, connections=32):
+        self.requests, self.field, self.values, self.stopping = enumerate(requests), re.compile(b'"%s":"([^"]+)"' % field.encode()), [], False
+        self.in_flight, self.retries = {}, collections.Counter()
         url = urllib.parse.urlsplit(leader_url(province))
         sockets = [socket.create_connection((url.hostname, url.port), TIMEOUT) for _ in range(connections)]
         pool = concurrent.futures.ThreadPoolExecutor(1)
@@ -46,81 +49,81 @@ class Load:
         pool.shutdown(wait=False)
 
     def run(self, sockets):
-        begun = time.monotonic()
+        started = time.monotonic()
         try:
-            with selectors.DefaultSelector() as waiting:
-                for one in sockets:
-                    waiting.register(one, selectors.EVENT_READ, bytearray())
-                    self.ask_next(waiting, one)
-                while waiting.get_map():
-                    ready = waiting.select(TIMEOUT)
+            with selectors.DefaultSelector() as selector:
+                for connection in sockets:
+                    selector.register(connection, selectors.EVENT_READ, bytearray())
+                    self.send_next(selector, connection)
+                while selector.get_map():
+                    ready = selector.select(TIMEOUT)
                     if not ready:
-                        raise CheckFailed(f"no answer within {TIMEOUT} s")
+                        raise CheckFailed(f"no response within {TIMEOUT} s")
                     for key, _ in ready:
-                        if self.answered(key.fileobj, key.data):
-                            self.ask_next(waiting, key.fileobj)
+                        if self.read_response(key.fileobj, key.data):
+                            self.send_next(selector, key.fileobj)
         finally:
-            for one in sockets:
-                one.close()
-        self.seconds = time.monotonic() - begun
+            for connection in sockets:
+                connection.close()
+        self.seconds = time.monotonic() - started
 
-    def ask_next(self, waiting, one):
-        number, asked = (0, None) if self.ending else next(self.requests, (0, None))
-        if asked:
-            self.asked[one] = asked % number
-            one.sendall(self.asked[one])
+    def send_next(self, selector, connection):
+        number, template = (0, None) if self.stopping else next(self.requests, (0, None))
+        if template:
+            self.in_flight[connection] = template % number
+            connection.sendall(self.in_flight[connection])
         else:
-            waiting.unregister(one)
+            selector.unregister(connection)
 
-    def answered(self, one, read):
-        more = one.recv(65536)
+    def read_response(self, connection, read):
+        more = connection.recv(65536)
         if not more:
-            raise CheckFailed("the node hung up")
+            raise CheckFailed("the node closed the connection")
         read += more
         head = read.find(b"\r\n\r\n")
         if head < 0 or len(read) < head + 4 + int(LENGTH.search(read, 0, head)[1]):
             return False
         if not read.startswith(b"HTTP/1.1 2"):
             problem = json.loads(read[head + 4 :])
-            if not problem["retryable"] or self.put_off.total() > len(self.kept) + 1000:
-                raise CheckFailed(f"refused after {len(self.kept)}: {problem}")
+            if not problem["retryable"] or self.retries.total() > len(self.values) + 1000:
+                raise CheckFailed(f"refused after {len(self.values)}: {problem}")
             time.sleep(0.02)
-            self.put_off[problem["code"]] += 1
+            self.retries[problem["code"]] += 1
             read.clear()
-            one.sendall(self.asked[one])
+            connection.sendall(self.in_flight[connection])
             return False
-        self.kept.append(self.keep.search(read, head)[1].decode())
+        self.values.append(self.field.search(read, head)[1].decode())
         read.clear()
         return True
 
     def count(self):
-        """Answers so far."""
+        """Returns the number of responses so far."""
         if self.work.done():
             self.work.result()
-        return len(self.kept)
+        return len(self.values)
 
     def result(self):
-        """The kept field of every answer, once all are there."""
+        """Waits for all responses and returns the collected values."""
         self.work.result()
-        return self.kept
+        return self.values
 
-    def end(self):
-        self.ending = True
+    def stop(self):
+        self.stopping = True
         return self.result()
 
 
-def purchases(province, subscribers, product, count=None, **how):
-    """So many, or until it is ended, by the subscribers in turn."""
-    requests = itertools.cycle([request("POST /v1/orders", purchase(subscriber, product, **how)) for subscriber in subscribers])
+def purchases(province, subscribers, product, count=None, **options):
+    """Starts `count` purchases by the subscribers in turn. Without `count` they continue until the load is stopped."""
+    requests = itertools.cycle([request("POST /v1/orders", purchase(subscriber, product, **options)) for subscriber in subscribers])
     return Load(province, itertools.islice(requests, count), "order_id")
 
 
-def all_of(province, requests, keep):
-    """The field `keep` of the answers to these (line, body), in no order."""
-    return Load(province, [request(*asked) for asked in requests], keep).result()
+def send_all(province, requests, field):
+    """Sends each (request line, body) and returns `field` of each response, in any order."""
+    return Load(province, [request(*template) for template in requests], field).result()
 
 
 def delivered(province, orders):
-    """Waits until the newest orders are delivered: SPs are told in order, some at a time."""
+    """Waits until the newest orders are delivered. Webhooks are sent in order, in batches, so the older ones are too."""
     for order in sorted(orders)[-256:][::-1]:
-        province.status_of(f"/v1/orders/{order}", "delivered", seconds=600)
+        province.wait_for_status(f"/v1/orders/{order}", "delivered", seconds=600)

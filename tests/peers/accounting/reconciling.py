@@ -1,4 +1,4 @@
-"""The canonical file (accounting 3.2), read and written, and the runs that are made of it."""
+"""Reads and writes the canonical reconciliation file (accounting 3.2), and runs reconciliations."""
 
 import collections
 import csv
@@ -11,7 +11,7 @@ Line = collections.namedtuple("Line", "kind our_id their_id time amount_fen fee_
 
 
 def lines_of(content):
-    """Without the total, which must be right. Ids stay as they are written."""
+    """Parses a file, checks its total, and returns the other lines. Ids are not normalized."""
     rows = csv.reader(io.StringIO(content.decode()))
     expect("the header", next(rows), HEADER.split(","))
     *lines, total = (Line(*row[1:5], int(row[5]), int(row[6]), *row[7:]) for row in rows)
@@ -25,26 +25,26 @@ def sums(lines):
 
 
 def file_of(counterparty, day, lines, total=None):
-    """Numbered anew, and with the right total unless another is given."""
+    """Returns a file of these lines, renumbered, with the correct total unless `total` is given."""
     last = Line("total", counterparty, "", f"{day}T23:59:59+08:00", *(total or sums(lines)), "done", day)
     return "".join([f"{HEADER}\n", *(f"{number},{','.join(map(str, line))}\n" for number, line in enumerate([*lines, last], 1))]).encode()
 
 
-def moved(line, day):
-    """As a counterparty writes what it has booked just after its midnight."""
+def moved_to_day(line, day):
+    """Returns the line as a counterparty would write it if booked just after midnight on `day`."""
     return line._replace(day=day, time=f"{day}T00:00:01+08:00")
 
 
-def stranger(day, amount_fen, kind="take", our_id="", their_id=""):
+def unmatched_line(day, amount_fen, kind="take", our_id="", their_id=""):
     return Line(kind, our_id, their_id, f"{day}T12:00:00+08:00", amount_fen, 0, "done", day)
 
 
 def our_lines(province, counterparty, day):
-    return lines_of(province.must(f"GET /v1/reconciliations/{counterparty}/lines?day={day}"))
+    return lines_of(province.request_ok(f"GET /v1/reconciliations/{counterparty}/lines?day={day}"))
 
 
 def their_lines(simulator, day, query=""):
-    return lines_of(simulator.must(f"GET /simulator/books/{day}{query}"))
+    return lines_of(simulator.request_ok(f"GET /simulator/books/{day}{query}"))
 
 
 def upload(counterparty, day, layout="canonical"):
@@ -52,16 +52,16 @@ def upload(counterparty, day, layout="canonical"):
 
 
 def send(province, counterparty, day, content, layout="canonical"):
-    taken = province.ask(upload(counterparty, day, layout), content)
-    expect(f"the file of {counterparty} for {day} ({taken.body})", (taken.status, taken.body.get("repeated")), (202, False))
-    return taken.body
+    accepted = province.request(upload(counterparty, day, layout), content)
+    expect(f"the file of {counterparty} for {day} ({accepted.body})", (accepted.status, accepted.body.get("repeated")), (202, False))
+    return accepted.body
 
 
 def reconcile(province, counterparty, day, content, layout="canonical"):
-    """The run that has ended for these bytes, or for a file of these lines."""
-    taken = send(province, counterparty, day, content if isinstance(content, bytes) else file_of(counterparty, day, content), layout)
-    run = province.must(f"GET /v1/reconciliations/{taken['run_id']}", prefer=f"wait={TIMEOUT // 2}")
-    expect(f"the run has ended ({run})", (run["version"], run["status"] in ("matched", "differs", "closed")), (taken["version"], True))
+    """Uploads a file, given as bytes or as lines, and returns the finished run."""
+    accepted = send(province, counterparty, day, content if isinstance(content, bytes) else file_of(counterparty, day, content), layout)
+    run = province.request_ok(f"GET /v1/reconciliations/{accepted['run_id']}", prefer=f"wait={TIMEOUT // 2}")
+    expect(f"the run has finished ({run})", (run["version"], run["status"] in ("matched", "differs", "closed")), (accepted["version"], True))
     return run
 
 
@@ -70,11 +70,11 @@ def counts(run):
 
 
 def differences(province, query):
-    return province.must(f"GET /v1/differences?{query}")["differences"]
+    return province.request_ok(f"GET /v1/differences?{query}")["differences"]
 
 
 def suspense(province):
-    """Its balance, positive in credit, and the number of its items, which must add up to it."""
-    seen = province.must("GET /v1/suspense")
-    expect("the items of suspense", sum(item["fen"] for item in seen["items"]), seen["balance_fen"])
-    return seen["balance_fen"], len(seen["items"])
+    """Returns the suspense balance, positive in credit, and the number of items. Checks that the items add up."""
+    body = province.request_ok("GET /v1/suspense")
+    expect("the sum of the suspense items", sum(item["fen"] for item in body["items"]), body["balance_fen"])
+    return body["balance_fen"], len(body["items"])

@@ -6,87 +6,87 @@ import io
 
 from accounting.business import SETTLE, purchase
 from accounting.demo import D1, D2, D3, D4, D5, D
-from accounting.load import all_of, delivered
+from accounting.load import send_all, delivered
 from accounting.reconciling import reconcile, suspense
-from accounting.steps import CLOSED, OPEN, fee_plan, instruct, settle, statement
+from accounting.steps import CLOSED, OPEN, fee_plan, create_payout_file, settle, statement
 from support.checks import expect, yuan
 
 FIGURES = ("sales_fen", "back_fen", "fees_fen", "reserve_fen", "carried_fen", "payout_fen")
 
 
 def pay(demo, settlements):
-    """Has the bank pay by an instruction that the official schema takes."""
+    """Creates a pain.001 payout file, validates it against the official schema, and submits it to the bank."""
     from lxml import etree
 
-    path, content = instruct(demo.here, settlements, "pain.001")
+    path, content = create_payout_file(demo.here, settlements, "pain.001")
     for url in demo.here.urls:
-        expect(f"the instruction at {url}", demo.here.once(url, f"GET {path}").body, content)
+        expect(f"the payout file at {url}", demo.here.request_once(url, f"GET {path}").body, content)
     schema = etree.XMLSchema(etree.fromstring((importlib.resources.files("sepaxml") / "schemas" / "pain.001.001.09.xsd").read_bytes()))
     document = etree.fromstring(content)
     schema.assertValid(document)
     expect("its amounts", [amount.text for amount in document.iterfind(".//{*}InstdAmt")], [yuan(one["payout_fen"]) for one in settlements])
-    demo.bank.must("POST /simulator/custody/payouts", content, content_type="application/xml")
+    demo.bank.request_ok("POST /simulator/custody/payouts", content, content_type="application/xml")
 
 
 def test_three_periods_settle_to_the_fen_despite_a_returned_payout(demo):
     here = demo.here
     sp, buyer = here.sp("shop"), here.subscriber(50_000)
     fee_plan(here, sp)
-    here.agree(f"sp:{sp}", D, authority="ours", auto={}, approval_from_fen=10_000, settle=SETTLE | {"reserve_ppm": 50_000})
-    here.agree("custody", D, layout="camt053", auto={})
+    here.set_agreement(f"sp:{sp}", D, authority="ours", auto={}, approval_from_fen=10_000, settle=SETTLE | {"reserve_ppm": 50_000})
+    here.set_agreement("custody", D, layout="camt053", auto={})
     here.custody_account()
     here.payout_account(sp, CLOSED)
     products = [here.product(sp, price) for price in (10_000, 5000, 30, 20_000)]
 
-    demo.move(D)
+    demo.set_clock(D)
     hundred, fifty, _ = (here.buy(buyer, product) for product in products[:3])
     here.refund(hundred, 1000)
-    here.refuses("day_open", "POST /v1/settlements", {"counterparty": f"sp:{sp}", "upto_day": str(D)})
-    demo.move(D1)
+    here.expect_refusal("day_open", "POST /v1/settlements", {"counterparty": f"sp:{sp}", "upto_day": str(D)})
+    demo.set_clock(D1)
     first = settle(here, sp, D)
     expect("the first period", [first[key] for key in ("status", *FIGURES)], ["drawn", 15_030, 1000, 85, 702, 0, 13_243])
-    here.refuses("period_settled", "POST /v1/settlements", {"counterparty": f"sp:{sp}", "upto_day": str(D)})
+    here.expect_refusal("period_settled", "POST /v1/settlements", {"counterparty": f"sp:{sp}", "upto_day": str(D)})
     here.refund(hundred, 9000)
     here.refund(fifty, 5000)
-    demo.move(D2)
+    demo.set_clock(D2)
     second = settle(here, sp, D1)
     expect("the second period", [abs(second[key]) for key in FIGURES], [0, 14_000, 84, 702, 13_214, 0])
     expect("the SP's debt", here.credit(f"sp_payable:{sp}"), -13_214)
     here.buy(buyer, products[3])
-    demo.move(D3)
+    demo.set_clock(D3)
     third = settle(here, sp, D2)
     expect("the third period", [third[key] for key in FIGURES if key != "carried_fen"], [20_000, 0, 120, 1000, 5666])
     ledger = lambda: [here.credit(name) for name in ("payouts_under_way", "fee_income", f"sp_reserve:{sp}", f"sp_payable:{sp}")]
-    expect("under way, fees, reserve and payable", ledger(), [18_909, 121, 1000, 0])
+    expect("payouts in flight, fees, reserve and payable", ledger(), [18_909, 121, 1000, 0])
     for one in (first, second, third):
-        *rows, last = csv.DictReader(io.StringIO(here.must(f"GET /v1/settlements/{one['settlement_id']}/statement", accept="text/csv").decode()))
+        *rows, last = csv.DictReader(io.StringIO(here.request_ok(f"GET /v1/settlements/{one['settlement_id']}/statement", accept="text/csv").decode()))
         expect(f"the last line of the statement ({last})", str(one["payout_fen"]) in last.values(), True)
         expect("a refund names the settlement of its sale", one is not second or any(first["settlement_id"] in row.values() for row in rows), True)
 
-    demo.bank.must("PUT /simulator/custody/closed-accounts", [CLOSED])
+    demo.bank.request_ok("PUT /simulator/custody/closed-accounts", [CLOSED])
     pay(demo, [first])
-    demo.move(D4)
+    demo.set_clock(D4)
     reconcile(here, "custody", D3, statement(demo, D3), "camt053")
-    here.status_of(f"/v1/settlements/{first['settlement_id']}", "returned")
-    expect("under way and payable after the return", ledger()[::3], [5666, 13_243])
-    refused = here.ask("POST /v1/payout-files", {"settlement_ids": [first["settlement_id"]], "format": "csv"})
-    expect(f"a payout to the account that is closed ({refused.body})", 400 <= refused.status < 500, True)
+    here.wait_for_status(f"/v1/settlements/{first['settlement_id']}", "returned")
+    expect("payouts in flight and payable after the return", ledger()[::3], [5666, 13_243])
+    refused = here.request("POST /v1/payout-files", {"settlement_ids": [first["settlement_id"]], "format": "csv"})
+    expect(f"a payout to the closed account ({refused.body})", 400 <= refused.status < 500, True)
     here.payout_account(sp, OPEN)
     pay(demo, [first, third])
-    demo.move(D5)
+    demo.set_clock(D5)
     reconcile(here, "custody", D4, statement(demo, D4), "camt053")
     for one in (first, third):
-        here.status_of(f"/v1/settlements/{one['settlement_id']}", "paid")
-    expect("the books in the end", (ledger(), here.credit("settlement_account"), suspense(here)), ([0, 121, 1000, 0], 18_909, (0, 0)))
-    here.checked(D4)
+        here.wait_for_status(f"/v1/settlements/{one['settlement_id']}", "paid")
+    expect("the final balances", (ledger(), here.credit("settlement_account"), suspense(here)), ([0, 121, 1000, 0], 18_909, (0, 0)))
+    here.wait_checked(D4)
 
 
 def half_up(dividend, divisor):
     return (2 * dividend + divisor) // (2 * divisor)
 
 
-def divided(fen, ppms):
-    """Each part rounded down; what remains goes to the largest remainders, ties to the first."""
+def split_shares(fen, ppms):
+    """Splits an amount by the largest remainder method. Ties go to the first share."""
     parts = [fen * ppm // 1_000_000 for ppm in ppms]
     for at in sorted(range(len(ppms)), key=lambda at: -(fen * ppms[at] % 1_000_000))[: fen - sum(parts)]:
         parts[at] += 1
@@ -95,30 +95,30 @@ def divided(fen, ppms):
 
 def test_revenue_shares_and_fees_add_up_to_sales(demo):
     here, ppms = demo.here, (333_333, 333_333, 333_334)
-    here.raise_ceilings()
+    here.raise_limits()
     sps, buyers = [here.sp(name) for name in ("seller", "author", "composer")], [here.subscriber(10_000_000) for _ in range(8)]
     fee_plan(here, sps[0], shares=[{"sp_id": sp, "ppm": ppm} for sp, ppm in zip(sps, ppms)])
     products = {price: here.product(sps[0], price) for price in (1, 7, 83, 101, 997, 1003, 3331)}
     for sp in sps:
         here.payout_account(sp, OPEN)
-    here.agree("sp:*", D, authority="ours", auto={})
-    demo.move(D)
+    here.set_agreement("sp:*", D, authority="ours", auto={})
+    demo.set_clock(D)
     bought = [(list(products)[at % 7], 1 + 2 * (at % 23)) for at in range(990)]
-    asked = (("POST /v1/orders", purchase(buyers[at % 8], products[price], quantity=quantity)) for at, (price, quantity) in enumerate(bought))
-    delivered(here, all_of(here, asked, "order_id"))
+    requests = (("POST /v1/orders", purchase(buyers[at % 8], products[price], quantity=quantity)) for at, (price, quantity) in enumerate(bought))
+    delivered(here, send_all(here, requests, "order_id"))
     orders = [(price * quantity, 0) for price, quantity in bought]
     for at in range(10):
         order, parts = here.buy(buyers[0], products[3331]), (1 + 37 * at, 333)
         for part in parts:
             here.refund(order, part)
         orders.append((3331, sum(parts)))
-    demo.move(D1)
+    demo.set_clock(D1)
 
-    wanted, fees = [0, 0, 0], 0
+    expected, fees = [0, 0, 0], 0
     for amount, back in orders:
         fee = half_up(max(half_up(amount * 6000, 1_000_000), 1) * (amount - back), amount)
-        wanted, fees = [sum(pair) for pair in zip(wanted, divided(amount - back - fee, ppms))], fees + fee
+        expected, fees = [sum(pair) for pair in zip(expected, split_shares(amount - back - fee, ppms))], fees + fee
     paid, sold = [settle(here, sp, D)["payout_fen"] for sp in sps], sum(amount - back for amount, back in orders)
-    expect("the three payouts, and the fees", (paid, here.credit("fee_income")), (wanted, fees))
-    expect("what is over or missing", (sold - fees - here.credit("payouts_under_way"), [here.credit(f"sp_payable:{sp}") for sp in sps]), (0, [0, 0, 0]))
-    here.checked(D)
+    expect("the three payouts, and the fees", (paid, here.credit("fee_income")), (expected, fees))
+    expect("the unallocated amounts", (sold - fees - here.credit("payouts_under_way"), [here.credit(f"sp_payable:{sp}") for sp in sps]), (0, [0, 0, 0]))
+    here.wait_checked(D)

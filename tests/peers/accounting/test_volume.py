@@ -18,13 +18,13 @@ import pytest
 
 from accounting.business import purchase
 from accounting.demo import D1, D2, D, Demo
-from accounting.door import settles
-from accounting.load import Load, all_of, delivered, purchases, request
-from accounting.reconciling import counts, file_of, moved, send, stranger, their_lines
-from accounting.steps import names
+from accounting.client import wait_until
+from accounting.load import Load, send_all, delivered, purchases, request
+from accounting.reconciling import counts, file_of, moved_to_day, send, unmatched_line, their_lines
+from accounting.steps import list_files
 from support.checks import expect
 
-# An upper bound for what grows with the day, in s.
+# Timeout of steps whose duration grows with the number of payments, in seconds.
 LONG = 1800
 # Timed runs keep the segment size that `mpss demo` has by default.
 TIMED = {"replication.segment_bytes": 8 << 20}
@@ -38,7 +38,7 @@ KNOWN_MISS = pytest.mark.xfail(raises=GoalMissed, strict=False, reason="docs/ACC
 
 
 class Ratio(NamedTuple):
-    """A figure of accounting 8.5, with what it was made of."""
+    """A ratio of accounting 8.5: whether it meets its goal, and a description of the measurement."""
 
     holds: bool
     measured: str
@@ -49,136 +49,136 @@ class Ratio(NamedTuple):
             raise GoalMissed(self.measured)
 
 
-def plant(true):
-    """The SP's files of D and of D + 1."""
-    lines = list(true)
+def plant_errors(actual):
+    """Returns the lines of the SP's files for D and D + 1, with planted errors."""
+    lines = list(actual)
     random.Random(7).shuffle(lines)
     late, lines = lines[37:50], lines[50:]
     changes = [{"amount_fen": 101}] * 11 + [{"fee_fen": 5}] * 7 + [{"status": "failed"}] * 9
     lines[: len(changes)] = [line._replace(**change) for line, change in zip(lines, changes)]
-    lines += lines[-5:] + [stranger(D, 100, "sale", f"O20261123000000000-44-6000{at}") for at in range(3)]
+    lines += lines[-5:] + [unmatched_line(D, 100, "sale", f"O20261123000000000-44-6000{at}") for at in range(3)]
     random.Random(8).shuffle(lines)
-    return lines, [moved(line, D1) for line in late]
+    return lines, [moved_to_day(line, D1) for line in late]
 
 
-class Matched(NamedTuple):
-    """A run at its end, and what it took."""
+class RunMeasurement(NamedTuple):
+    """A finished reconciliation run and its resource use."""
 
     run: dict
-    # When each progress was first shown.
+    # The time at which each progress step was first observed.
     steps: list
     memory_mib: float
-    # Receiving the file, checking it and copying it to the other replicas; and from then on.
-    taking_cpu: float
+    # CPU seconds for receiving, validating and replicating the file, and for the matching that follows.
+    import_cpu: float
     matching_cpu: float
 
 
-def matched(demo, counterparty, day, content):
-    progress, memory, begun = {}, [demo.memory_mib()], demo.cpu_seconds()
+def measure_run(demo, counterparty, day, content):
+    progress, memory, started = {}, [demo.memory_mib()], demo.cpu_seconds()
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         sending = pool.submit(send, demo.here, counterparty, day, content)
-        settles("the file is taken", lambda: memory.append(demo.memory_mib()), lambda _: sending.done(), LONG)
-    taken, taken_at = sending.result(), demo.cpu_seconds()
+        wait_until("the file is accepted", lambda: memory.append(demo.memory_mib()), lambda _: sending.done(), LONG)
+    accepted, accepted_at = sending.result(), demo.cpu_seconds()
 
-    def look():
-        run = demo.here.must(f"GET /v1/reconciliations/{taken['run_id']}")
+    def poll():
+        run = demo.here.request_ok(f"GET /v1/reconciliations/{accepted['run_id']}")
         memory.append(demo.memory_mib())
         if run["status"] in ("reading", "matching") and run.get("progress"):
             progress.setdefault((run["progress"]["phase"], run["progress"]["done"]), time.monotonic())
         return run
 
-    run = settles("the run ends", look, lambda run: run["version"] == taken["version"] and run["status"] in ("matched", "differs", "closed"), LONG)
-    return Matched(run, sorted(progress.values()), max(memory) - memory[0], taken_at - begun, demo.cpu_seconds() - taken_at)
+    run = wait_until("the run finishes", poll, lambda run: run["version"] == accepted["version"] and run["status"] in ("matched", "differs", "closed"), LONG)
+    return RunMeasurement(run, sorted(progress.values()), max(memory) - memory[0], accepted_at - started, demo.cpu_seconds() - accepted_at)
 
 
 def large_day(demo, payments, timed):
     """Sells, and reconciles a file with planted errors. If `timed`, returns the speed ratios by name."""
     here = demo.here
-    here.raise_ceilings()
+    here.raise_limits()
     sp, other = here.sp("large"), here.product(here.sp("other"), 1)
     counterparty, product, buyers = f"sp:{sp}", here.product(sp, 100), [here.subscriber(50_000_000) for _ in range(1000 if timed else 32)]
-    here.agree(counterparty, D, authority="ours", auto={})
-    demo.move(D)
+    here.set_agreement(counterparty, D, authority="ours", auto={})
+    demo.set_clock(D)
     selling = purchases(here, buyers, product, payments)
     delivered(here, selling.result())
     cut = time.monotonic()
-    demo.move(D1, "00:10:00")
-    here.checked(D, LONG)
+    demo.set_clock(D1, "00:10:00")
+    here.wait_checked(D, LONG)
     checking = time.monotonic() - cut
 
-    true = their_lines(demo.sps, D, f"?sp={sp}")
-    expect("sales in the SP's own books", len(true), payments)
-    lines, late = plant(true)
+    actual = their_lines(demo.sps, D, f"?sp={sp}")
+    expect("sales in the SP's own books", len(actual), payments)
+    lines, late = plant_errors(actual)
     content = file_of(counterparty, D, lines)
-    here.status_of(f"/v1/accounting/days/{D}", "certified", seconds=LONG)
-    begun = time.monotonic()
-    run, steps, memory, taking, cpu = matched(demo, counterparty, D, content)
-    took = time.monotonic() - begun
+    here.wait_for_status(f"/v1/accounting/days/{D}", "certified", seconds=LONG)
+    started = time.monotonic()
+    run, steps, memory, import_cpu, cpu = measure_run(demo, counterparty, D, content)
+    took = time.monotonic() - started
     first = {"matched": payments - 77, "waiting": 50, "repeated_line": 5, "unknown_order": 3, "amount_differs": 11, "fee_differs": 7, "status_differs": 9}
     expect("lines and classes", (run["file"]["lines"], counts(run)), (payments - 42, first))
 
     ratios = []
     if timed:
-        sort = statistics.median(cpu_of_sort(demo.folder, content) for _ in range(3))
-        still = max((after - before for before, after in zip(steps, steps[1:])), default=took)
+        sort = statistics.median(cpu_of_sort(demo.directory, content) for _ in range(3))
+        longest_gap = max((after - before for before, after in zip(steps, steps[1:])), default=took)
         ratios = [
-            ("CPU of matching", Ratio(cpu <= 8 * sort, f"{cpu:.1f} s, {cpu / sort:.1f} × the {sort:.2f} s of sort; at most 8. Before it three replicas took the file in {taking:.1f} s; {took:.1f} s by the clock in all")),
+            ("CPU of matching", Ratio(cpu <= 8 * sort, f"{cpu:.1f} s, {cpu / sort:.1f} × the {sort:.2f} s of sort; at most 8. The import on three replicas took {import_cpu:.1f} s; {took:.1f} s of wall time in total")),
             ("memory of matching", Ratio(memory <= 128, f"{memory:.0f} MiB more; at most 128")),
-            # It is looked at ten times a second, and must move once.
-            ("progress", Ratio(len(steps) > 1 and still <= 1.3, f"{len(steps)} steps seen, at most {still:.1f} s apart")),
-            ("purchases meanwhile", meanwhile(demo, buyers, other, counterparty, file_of(counterparty, D, lines[::-1]), first)),
+            # Progress is polled ten times a second, and must advance at least once a second.
+            ("progress", Ratio(len(steps) > 1 and longest_gap <= 1.3, f"{len(steps)} steps seen, at most {longest_gap:.1f} s apart")),
+            ("purchases meanwhile", throughput_during_matching(demo, buyers, other, counterparty, file_of(counterparty, D, lines[::-1]), first)),
             ("from cut to checked", Ratio(checking <= selling.seconds / 4, f"{checking:.1f} s, {checking / selling.seconds:.3f} of the {selling.seconds:.0f} s of selling; at most 0.25")),
             ("rendering CDR files", rendering(demo, payments / selling.seconds)),
         ]
 
-    demo.move(D2, "00:10:00")
-    second = counts(matched(demo, counterparty, D1, file_of(counterparty, D1, late))[0])
+    demo.set_clock(D2, "00:10:00")
+    second = counts(measure_run(demo, counterparty, D1, file_of(counterparty, D1, late))[0])
     expect("the classes of the next day", second, {"ours_only": 37, "wrong_day": 13})
-    expect("suspense, where our word counts", here.credit("suspense"), 0)
+    expect("suspense when our records are authoritative", here.credit("suspense"), 0)
     return dict(ratios)
 
 
-def cpu_of_sort(folder, content):
-    (folder / "sorted.csv").write_bytes(content)
+def cpu_of_sort(directory, content):
+    (directory / "sorted.csv").write_bytes(content)
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    subprocess.run(["sort", folder / "sorted.csv"], stdout=subprocess.DEVNULL, env=os.environ | {"LC_ALL": "C"}, check=True)
+    subprocess.run(["sort", directory / "sorted.csv"], stdout=subprocess.DEVNULL, env=os.environ | {"LC_ALL": "C"}, check=True)
     after = resource.getrusage(resource.RUSAGE_CHILDREN)
     return max(after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime, 0.001)
 
 
-def meanwhile(demo, buyers, product, counterparty, content, classes):
-    """The same lines in another order are matched while another SP sells."""
+def throughput_during_matching(demo, buyers, product, counterparty, content, classes):
+    """Measures another SP's purchase rate while the same lines, reordered, are matched."""
     load = purchases(demo.here, buyers, product)
 
     def rate(work):
-        count, begun = load.count(), time.monotonic()
+        count, started = load.count(), time.monotonic()
         result = work()
-        return (load.count() - count) / (time.monotonic() - begun), result
+        return (load.count() - count) / (time.monotonic() - started), result
 
     def alone(seconds):
         end = time.monotonic() + seconds
-        return rate(lambda: settles("time passes", load.count, lambda _: time.monotonic() > end))[0]
+        return rate(lambda: wait_until("time passes", load.count, lambda _: time.monotonic() > end))[0]
 
     alone(3)
     before = alone(10)
-    during, (run, *_) = rate(lambda: matched(demo, counterparty, D, content))
+    during, (run, *_) = rate(lambda: measure_run(demo, counterparty, D, content))
     around = (before + alone(10)) / 2
-    delivered(demo.here, load.end())
-    expect("the classes in another order of lines", counts(run), classes)
+    delivered(demo.here, load.stop())
+    expect("the classes with the lines reordered", counts(run), classes)
     return Ratio(during >= 0.9 * around, f"{during:.0f} a second, {during / around:.2f} of the {around:.0f} before and after; at least 0.90")
 
 
-def rendering(demo, sold_a_second):
-    """A node's folder is deleted; timed from the first file that it writes anew to the last of D."""
+def rendering(demo, sales_per_second):
+    """Deletes a node's CDR directory and times the rebuild, from the first file to the last one of D."""
     rows = [row for row in demo.here.cdr_rows() if row["day"] <= str(D)]
-    folder = Path(demo.ready["cdr_folders"]["44"][2])
-    demo.clock.must("POST /simulator/nodes/44-3/stop")
-    shutil.rmtree(folder)
-    demo.clock.must("POST /simulator/nodes/44-3/start")
-    written = settles("the files are there again", lambda: names(folder), lambda found: len(found) >= len(rows), LONG)
+    directory = Path(demo.ready["cdr_folders"]["44"][2])
+    demo.clock.request_ok("POST /simulator/nodes/44-3/stop")
+    shutil.rmtree(directory)
+    demo.clock.request_ok("POST /simulator/nodes/44-3/start")
+    written = wait_until("the files are rebuilt", lambda: list_files(directory), lambda found: len(found) >= len(rows), LONG)
     took = max(written[len(rows) - 1].stat().st_mtime - written[0].stat().st_mtime, 0.001)
     rate = sum(row["records"] for row in rows[1:]) / took
-    return Ratio(rate >= 5 * sold_a_second, f"{rate:.0f} records a second, {rate / sold_a_second:.1f} × the {sold_a_second:.0f} that the door sold; at least 5")
+    return Ratio(rate >= 5 * sales_per_second, f"{rate:.0f} records a second, {rate / sales_per_second:.1f} × the {sales_per_second:.0f} sales a second; at least 5")
 
 
 def test_planted_errors_among_2000_payments_are_classified(demo):
@@ -226,20 +226,20 @@ def timed_demo(mpss, workdir):
 def settling_ratio(timed_demo):
     demo, count = timed_demo, 10_000
     here, few = demo.here, count // 10
-    here.raise_ceilings()
-    here.agree("sp:*", D, authority="ours", auto={})
+    here.raise_limits()
+    here.set_agreement("sp:*", D, authority="ours", auto={})
     # Each needs an approval, which `Load` does not give.
     with concurrent.futures.ThreadPoolExecutor(16) as pool:
         sps = list(pool.map(lambda at: here.sp(f"shop{at % 50}", f"shop {at}"), range(2 * few + count)))
     terms = {"title": "茶", "application": "pay_per_use", "scope": "local", "price": "1.00", "delivery_deadline_ms": 600_000}
-    products = all_of(here, (("POST /v1/products", terms | {"sp_id": sp}) for sp in sps), "product_id")
+    products = send_all(here, (("POST /v1/products", terms | {"sp_id": sp}) for sp in sps), "product_id")
     for step, body in (("review", {"decision": "approve"}), ("publish", {})):
-        all_of(here, ((f"POST /v1/products/{product}/{step}", body) for product in products), "product_id")
+        send_all(here, ((f"POST /v1/products/{product}/{step}", body) for product in products), "product_id")
     buyers = [here.subscriber(10_000_000) for _ in range(32)]
-    demo.move(D)
-    delivered(here, all_of(here, (("POST /v1/orders", purchase(buyers[at % 32], product)) for at, product in enumerate(products)), "order_id"))
-    demo.move(D1, "09:00:00")
-    here.status_of(f"/v1/accounting/days/{D}", "certified", seconds=LONG)
+    demo.set_clock(D)
+    delivered(here, send_all(here, (("POST /v1/orders", purchase(buyers[at % 32], product)) for at, product in enumerate(products)), "order_id"))
+    demo.set_clock(D1, "09:00:00")
+    here.wait_for_status(f"/v1/accounting/days/{D}", "certified", seconds=LONG)
 
     def settling(some):
         load = Load(here, [request("POST /v1/settlements", {"counterparty": f"sp:{sp}", "upto_day": str(D)}) for sp in some], "settlement_id")
@@ -248,7 +248,7 @@ def settling_ratio(timed_demo):
 
     before, large, after = settling(sps[:few]), settling(sps[few:-few]), settling(sps[-few:])
     small = (before + after) / 2
-    expect("payouts under way", here.credit("payouts_under_way"), 100 * len(sps))
+    expect("payouts in flight", here.credit("payouts_under_way"), 100 * len(sps))
     return Ratio(large <= 10 * small, f"{large:.2f} s, {large / small:.1f} × the {small:.2f} s of {few} before and after; at most 10")
 
 

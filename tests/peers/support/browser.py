@@ -11,23 +11,23 @@ from support.checks import TIMEOUT, CheckFailed, until
 
 
 class Browser:
-    """Chromium without scripts, its window as wide as a phone or a desk."""
+    """Chromium without JavaScript, with the viewport of a phone or a desktop."""
 
-    def __init__(self, folder, width, height, language, shots):
+    def __init__(self, directory, width, height, language, screenshots):
         from selenium import webdriver
         from selenium.webdriver.chrome.service import Service
 
-        for program in ("chromium", "chromedriver"):
-            assert shutil.which(program), f"{program} is not installed"
-        self.width, self.shots, self.language, self.number = width, shots, language, itertools.count(1)
+        for executable in ("chromium", "chromedriver"):
+            assert shutil.which(executable), f"{executable} is not installed"
+        self.width, self.screenshots, self.language, self.number = width, screenshots, language, itertools.count(1)
         options = webdriver.ChromeOptions()
         options.binary_location = shutil.which("chromium")
-        profile = os.path.join(folder, f"profile-{width}-{language}-{os.urandom(4).hex()}")
+        profile = os.path.join(directory, f"profile-{width}-{language}-{os.urandom(4).hex()}")
         for argument in ("--headless=new", "--no-sandbox", "--disable-dev-shm-usage", "--disable-gpu", f"--user-data-dir={profile}"):
             options.add_argument(argument)
-        # The demo's root is in no browser's store.
+        # The browser does not trust the demo's root CA.
         options.accept_insecure_certs = True
-        # Pages work without scripts, as they did on the phones of WAP.
+        # Pages must work without JavaScript, as on WAP phones.
         options.add_experimental_option("prefs", {"profile.managed_default_content_settings.javascript": 2})
         options.set_capability("goog:loggingPrefs", {"browser": "ALL", "performance": "ALL"})
         self.driver = webdriver.Chrome(options=options, service=Service(shutil.which("chromedriver")))
@@ -38,21 +38,21 @@ class Browser:
         self.driver.execute_cdp_cmd("Network.enable", {})
         self.origins = set()
 
-    def end(self):
+    def close(self):
         self.driver.quit()
 
     def open(self, url):
         self.driver.get(url)
-        self.look()
+        self.check_page()
 
-    def look(self):
-        """What holds for every page: nothing wider than the screen, nothing that the browser complains of."""
+    def check_page(self):
+        """Checks that the page fits the screen and logged no browser error, and records the origins it requested."""
         metrics = self.driver.execute_cdp_cmd("Page.getLayoutMetrics", {})
-        wide = metrics["cssContentSize"]["width"]
-        if wide > self.width:
-            raise CheckFailed(f"{self.driver.current_url} is {wide} wide on a screen of {self.width}")
+        content_width = metrics["cssContentSize"]["width"]
+        if content_width > self.width:
+            raise CheckFailed(f"{self.driver.current_url} is {content_width} px wide on a screen of {self.width} px")
         for entry in self.driver.get_log("browser"):
-            # A refusal is a page with its own status, and the browser notes that.
+            # A refusal page has a 4xx status, which the browser logs.
             if "Failed to load resource: the server responded with a status of 4" not in entry["message"]:
                 raise CheckFailed(f"{self.driver.current_url}: {entry['message']}")
         for entry in self.driver.get_log("performance"):
@@ -63,21 +63,21 @@ class Browser:
                     self.origins.add("/".join(url.split("/")[:3]))
 
     def image(self):
-        """The whole page as a PNG."""
+        """Returns the whole page as a PNG."""
         size = self.driver.execute_cdp_cmd("Page.getLayoutMetrics", {})["cssContentSize"]
         clip = {"x": 0, "y": 0, "width": self.width, "height": size["height"], "scale": 1}
-        shown = {"captureBeyondViewport": True, "clip": clip}
-        return base64.b64decode(self.driver.execute_cdp_cmd("Page.captureScreenshot", shown)["data"])
+        capture = {"captureBeyondViewport": True, "clip": clip}
+        return base64.b64decode(self.driver.execute_cdp_cmd("Page.captureScreenshot", capture)["data"])
 
-    def shot(self, name):
-        """Keeps the whole page as an image."""
-        if self.shots:
-            path = os.path.join(self.shots, f"{self.width}-{next(self.number):02}-{name}.png")
+    def screenshot(self, name):
+        """Saves an image of the whole page, if screenshots are enabled."""
+        if self.screenshots:
+            path = os.path.join(self.screenshots, f"{self.width}-{next(self.number):02}-{name}.png")
             with open(path, "wb") as file:
                 file.write(self.image())
 
     def scanned(self):
-        """What a scanner reads off the screen."""
+        """Returns the content of the barcodes and QR codes on the page."""
         import io
 
         import PIL.Image
@@ -91,25 +91,25 @@ class Browser:
         return self.driver.find_elements(By.CSS_SELECTOR, selector)
 
     def one(self, selector):
-        """The first of these, on a page that may just be loading."""
+        """Waits for an element that matches `selector`, and returns the first."""
         with contextlib.suppress(CheckFailed):
             return until(selector, TIMEOUT, lambda: self.find(selector))[0]
         raise CheckFailed(f"{self.driver.current_url} has no {selector}:\n{self.driver.page_source[:3000]}")
 
-    def steadily(self, read):
-        """What is read of a page, although an open order's page loads itself again meanwhile."""
+    def retry_if_stale(self, read):
+        """Returns the result of `read`, retrying if the page reloads meanwhile, as that of an open order does."""
         from selenium.common.exceptions import StaleElementReferenceException
 
         for _ in range(10):
             with contextlib.suppress(StaleElementReferenceException):
                 return read()
-        raise CheckFailed(f"{self.driver.current_url} does not stand still")
+        raise CheckFailed(f"{self.driver.current_url} keeps reloading")
 
     def text(self):
-        return self.steadily(lambda: self.one("body").text)
+        return self.retry_if_stale(lambda: self.one("body").text)
 
     def attribute(self, selector, name):
-        return self.steadily(lambda: self.one(selector).get_attribute(name))
+        return self.retry_if_stale(lambda: self.one(selector).get_attribute(name))
 
     def fill(self, form, **fields):
         for name, value in fields.items():
@@ -123,16 +123,18 @@ class Browser:
         Select(self.one(selector)).select_by_value(value)
 
     def press(self, selector):
-        """Presses it. A button sends its form, and this ends when the answer's page is there: on a busy machine the
-        browser's driver comes back before the form has left."""
+        """Clicks an element and, for a button, waits for the next page.
+
+        On a busy machine WebDriver returns before the form is submitted.
+        """
         pressed = self.one(selector)
         sends = pressed.tag_name == "button"
         pressed.click()
         if sends:
-            until(f"an answer to {selector}", TIMEOUT, lambda: self.is_gone(pressed))
-        self.look()
+            until(f"the page after a click on {selector}", TIMEOUT, lambda: self.is_stale(pressed))
+        self.check_page()
 
-    def is_gone(self, element):
+    def is_stale(self, element):
         """Whether the page of this element has been replaced."""
         from selenium.common.exceptions import StaleElementReferenceException, WebDriverException
 
@@ -141,29 +143,29 @@ class Browser:
         except StaleElementReferenceException:
             return True
         except WebDriverException as error:
-            # Asked in the moment of the change the driver has no name of its own for it.
+            # During navigation WebDriver reports a stale element as a generic error.
             return "does not belong to the document" in str(error)
         return False
 
-    def follow(self, words):
+    def follow(self, text):
         from selenium.webdriver.common.by import By
 
-        links = self.driver.find_elements(By.PARTIAL_LINK_TEXT, words)
+        links = self.driver.find_elements(By.PARTIAL_LINK_TEXT, text)
         if not links:
-            raise CheckFailed(f"{self.driver.current_url} has no link {words}:\n{self.text()[:1500]}")
+            raise CheckFailed(f"{self.driver.current_url} has no link {text}:\n{self.text()[:1500]}")
         links[0].click()
-        until(f"the page behind the link {words}", TIMEOUT, lambda: self.is_gone(links[0]))
-        self.look()
+        until(f"the page behind the link {text}", TIMEOUT, lambda: self.is_stale(links[0]))
+        self.check_page()
 
-    def is_refused(self, code):
-        """The page says why something was not done, and names it for programs."""
+    def expect_refusal(self, code):
+        """Waits for an alert with this error code."""
         self.one(f"[role=alert][data-code={code}]")
 
-    def opens(self, form):
-        """Opens what hides a form until it is wanted."""
+    def expand(self, form):
+        """Expands the `details` element that contains the form."""
         self.press(f"details:has({form}) > summary")
 
-    def says(self, words):
+    def wait_for_text(self, text):
         with contextlib.suppress(CheckFailed):
-            return until(words, TIMEOUT, lambda: words in self.text())
-        raise CheckFailed(f"{self.driver.current_url} does not say {words!r}:\n{self.text()[:1500]}")
+            return until(text, TIMEOUT, lambda: text in self.text())
+        raise CheckFailed(f"{self.driver.current_url} does not contain {text!r}:\n{self.text()[:1500]}")

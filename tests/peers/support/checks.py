@@ -25,12 +25,12 @@ def expect(what, actual, expected):
 def until(what, seconds, poll):
     """Calls `poll` until it returns a true value, and returns that value."""
     __tracebackhide__ = True
-    deadline, pause = time.monotonic() + seconds, 0.02
+    deadline, backoff = time.monotonic() + seconds, 0.02
     while not (found := poll()):
         if time.monotonic() > deadline:
             raise CheckFailed(f"not within {seconds} s: {what}")
-        time.sleep(pause)
-        pause = min(2 * pause, 0.1)
+        time.sleep(backoff)
+        backoff = min(2 * backoff, 0.1)
     return found
 
 
@@ -43,10 +43,10 @@ def fen(text):
     return int(whole) * 100 + (-1 if text.startswith("-") else 1) * int(part)
 
 
-def json_server(answer, certificate=None):
+def json_server(handler, certificate=None):
     """Starts a server for POST requests and returns its URL. It uses HTTPS if given a file with certificate and key.
 
-    `answer(url, headers, body)` returns the status and the JSON body. `url` is built from the server's own address, not
+    `handler(url, headers, body)` returns the status and the JSON body. `url` is built from the server's own address, not
     from the Host header.
     """
 
@@ -64,8 +64,8 @@ def json_server(answer, certificate=None):
 
         def do_POST(self):
             body = self.rfile.read(int(self.headers.get("content-length", 0)))
-            status, said = answer(own + self.path, self.headers, body)
-            text = json.dumps(said).encode()
+            status, result = handler(base_url + self.path, self.headers, body)
+            text = json.dumps(result).encode()
             self.send_response(status)
             self.send_header("content-type", "application/json")
             self.send_header("content-length", str(len(text)))
@@ -77,6 +77,6 @@ def json_server(answer, certificate=None):
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(certificate)
         server.socket = context.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
-    own = f"{'https' if certificate else 'http'}://127.0.0.1:{server.server_address[1]}"
+    base_url = f"{'https' if certificate else 'http'}://127.0.0.1:{server.server_address[1]}"
     threading.Thread(target=server.serve_forever, daemon=True).start()
-    return own
+    return base_url

@@ -29,7 +29,7 @@ class Cluster:
     """
 
     def __init__(self, mpss, parent, settings=None, sms=True):
-        self.program, self.folder = mpss, Path(tempfile.mkdtemp(prefix="cluster-", dir=parent))
+        self.binary, self.directory = mpss, Path(tempfile.mkdtemp(prefix="cluster-", dir=parent))
         self.settings = settings if callable(settings) else lambda *_: settings or {}
         self.host, self.processes, self.request_ids = f"{reserve_network()}.1", {}, itertools.count(1)
         self.nodes = [self.address(number) for number in MEMBERS]
@@ -54,11 +54,11 @@ class Cluster:
         return f"{self.host}:{FIRST_PORT + 10 * number + ('public', 'peer', 'raft').index(listener)}"
 
     def data_dir(self, number):
-        return self.folder / f"node-{number}"
+        return self.directory / f"node-{number}"
 
     def start_simulator(self, kind):
-        ready = self.folder / f"{kind}.json"
-        self.processes[kind] = Process([self.program, "simulate", kind, "--ready-file", ready], self.folder / f"{kind}.log")
+        ready = self.directory / f"{kind}.json"
+        self.processes[kind] = Process([self.binary, "simulate", kind, "--ready-file", ready], self.directory / f"{kind}.log")
         return self.processes[kind].read_ready_file(ready)["url"].removeprefix("http://")
 
     def start(self, number):
@@ -84,15 +84,15 @@ class Cluster:
         for member in MEMBERS if number in MEMBERS else ():
             settings[f"founders.{member}.raft_address"] = self.address(member, "raft")
             settings[f"founders.{member}.public_url"] = f"http://{self.address(member)}"
-        config = self.folder / f"node-{number}.toml"
+        config = self.directory / f"node-{number}.toml"
         config.touch(0o600)
         config.write_text("\n".join(toml_lines(settings | self.settings(self, number))) + "\n")
-        self.processes[number] = Process([self.program, "serve", "--config", config], self.folder / f"node-{number}.log")
+        self.processes[number] = Process([self.binary, "serve", "--config", config], self.directory / f"node-{number}.log")
 
     def wait_ready(self, number):
         def is_ready():
             with contextlib.suppress(OSError):
-                return self.once(self.address(number), "GET", "/readyz")[0] == 200
+                return self.request_once(self.address(number), "GET", "/readyz")[0] == 200
 
         self.processes[number].wait_for(f"node {number} is ready", is_ready)
 
@@ -108,12 +108,12 @@ class Cluster:
         """Waits until a running node is the leader, and returns its number."""
 
         def running_leader():
-            leader = self.must("GET", "/v1/cluster").get("leader")
+            leader = self.request_ok("GET", "/v1/cluster").get("leader")
             return leader in self.processes and leader
 
         return until("a leader is elected", TIMEOUT, running_leader)
 
-    def once(self, address, method, path, body=None, headers=()):
+    def request_once(self, address, method, path, body=None, headers=()):
         """Sends one request, and returns the status and the body: parsed if it is JSON."""
         connection = http.client.HTTPConnection(address, timeout=TIMEOUT)
         try:
@@ -127,7 +127,7 @@ class Cluster:
         except ValueError:
             return response.status, text.decode(errors="replace")
 
-    def ask(self, method, path, body=None, signed=False):
+    def request(self, method, path, body=None, signed=False):
         """Sends a request to one node after another, as the built-in users and with one idempotency key, until the outcome is known."""
         headers, content = {}, None
         if method != "GET":
@@ -141,15 +141,15 @@ class Cluster:
                     mac = hmac.new(BANK_KEY, f"{now}\n{method}\n{path}\n".encode() + (content or b""), hashlib.sha256)
                     headers["mpss-signature"] = f"t={now},v1={mac.hexdigest()}"
                 with contextlib.suppress(OSError, http.client.HTTPException):
-                    response = development.send(functools.partial(self.once, node), method, path, content, headers)
+                    response = development.send(functools.partial(self.request_once, node), method, path, content, headers)
                     if response[0] not in RETRYABLE:
                         return response
 
         return until(f"a response to {method} {path}", TIMEOUT, attempt)
 
-    def must(self, method, path, body=None, **options):
-        """Like `ask`, but the status must be 2xx. Returns the body."""
-        status, response = self.ask(method, path, body, **options)
+    def request_ok(self, method, path, body=None, **options):
+        """Like `request`, but the status must be 2xx. Returns the body."""
+        status, response = self.request(method, path, body, **options)
         if not 200 <= status < 300:
             raise CheckFailed(f"{method} {path}: {status} {response}")
         return response

@@ -1,17 +1,17 @@
 """The cases of `mpss sp-conformance`."""
 
 # Timeout of one run of all cases, in seconds.
-RUN = 1_200
+SUITE_TIMEOUT = 1_200
 
-TOLD = "accepted again answer-lost several cancel unknown-members next-key"
-FORGED = "unsigned body key unknown-key old target digest-not-covered no-digest replayed"
-ASKED = "charge answer-lost not-now over-a-crash refund reversal events signed nonces request-ids"
+WEBHOOK_CASES = "accepted again answer-lost several cancel unknown-members next-key"
+FORGERY_CASES = "unsigned body key unknown-key old target digest-not-covered no-digest replayed"
+REQUEST_CASES = "charge answer-lost not-now over-a-crash refund reversal events signed nonces request-ids"
 
 
 def cases(group, names):
     return [f"{group}-{name}" for name in names.split()]
 
 
-EVERY_CASE = cases("told", TOLD) + cases("forged", FORGED) + cases("asked", ASKED)
-# The only one whose failure alone is not the SP's failure.
-SHOULD = {"forged-replayed"}
+ALL_CASES = cases("told", WEBHOOK_CASES) + cases("forged", FORGERY_CASES) + cases("asked", REQUEST_CASES)
+# Cases of level "should": an SP may fail them and still pass the suite.
+OPTIONAL_CASES = {"forged-replayed"}

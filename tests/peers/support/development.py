@@ -37,8 +37,8 @@ def default_token(method, path, body=None):
     return next((token for pattern, token in TOKENS if re.match(pattern, line)), None)
 
 
-def send(once, method, path, body=None, headers=()):
-    """Sends a request with `once(method, path, body, headers)`, which returns a tuple that begins with status and body.
+def send(request_once, method, path, body=None, headers=()):
+    """Sends a request with `request_once(method, path, body, headers)`, which returns a tuple that begins with status and body.
 
     A request without an `authorization` header gets the default token. If it then needs approval, a second built-in user approves
     it and the request is repeated, which returns its result. Every step is idempotent, so the whole call may be retried.
@@ -46,21 +46,21 @@ def send(once, method, path, body=None, headers=()):
     headers = dict(headers)
     maker = "authorization" not in headers and default_token(method, path, body)
     headers |= bearer(maker)
-    first = once(method, path, body, headers)
+    first = request_once(method, path, body, headers)
     waiting = parsed(first[1]) if maker and first[0] == 202 else {}
     if waiting.get("status") != "waiting":
         return first
-    act = f"/v1/acts/{waiting['act_id']}"
-    pending = once("GET", act, None, bearer(maker))
+    approval_path = f"/v1/acts/{waiting['act_id']}"
+    pending = request_once("GET", approval_path, None, bearer(maker))
     if pending[0] != 200:
         return pending
     checker = next(token for role in parsed(pending[1])["approvers"] for token in CHECKERS[role] if token != maker)
     change = {"content-type": "application/json", "idempotency-key": f"approve-{waiting['act_id']}"}
-    decision = once("POST", f"{act}/decision", b'{"approved": true}', change | bearer(checker))
+    decision = request_once("POST", f"{approval_path}/decision", b'{"approved": true}', change | bearer(checker))
     if decision[0] != 200:
         return decision
     # Only the first response has a new token.
-    return first if "secret" in waiting else once(method, path, body, headers)
+    return first if "secret" in waiting else request_once(method, path, body, headers)
 
 
 def parsed(body):

@@ -9,8 +9,8 @@ import subprocess
 
 from iso8583.specs import default
 
-# number: (digits of the length, greatest length). Lengths of the switch's private fields, and fields
-# that the peer's table has in another form.
+# Field number: (digits of the length prefix, maximum length), for UnionPay's private fields and those that pyiso8583 defines
+# differently.
 PROFILE = {
     "48": (3, 512),
     "54": (3, 120),
@@ -67,8 +67,8 @@ def specification(coding):
     return spec
 
 
-def shown_by_tshark(capture, port, coding):
-    """What tshark shows of a capture, segment by segment: type, faults, and every field."""
+def tshark_fields(capture, port, coding):
+    """Yields the message type, errors and fields that tshark shows for each segment of a capture."""
     charset = "in nibbles" if coding == "packed" else "as ASCII Characters"
     binary = "represented as Hex Ascii characters" if coding == "text" else "not encoded"
     bits = range(2, 129)
@@ -83,8 +83,11 @@ def shown_by_tshark(capture, port, coding):
         yield kind, [f for f in faults if f], {str(bit): v for bit, v in zip(bits, values) if v}
 
 
-def passed_over(coding, message):
-    """With raw bitmaps it still looks at sixteen bytes as if they were text, and turns away messages in
-    which those happen to make sixteen bytes of UTF-8."""
+def skipped_by_tshark(coding, message):
+    """Whether tshark's dissector skips this message.
+
+    Even with binary bitmaps it reads 16 bytes as text, and rejects the message if they happen to decode to 16 bytes of
+    UTF-8.
+    """
     text = bytes.fromhex(message)[4:20].split(b"\0")[0].decode("ascii", "replace").encode()
     return coding != "text" and len(text) == 16 and not all(c in b"0123456789abcdefABCDEF" for c in text)

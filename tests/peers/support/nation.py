@@ -22,7 +22,7 @@ class Nation(DemoProcess):
         super().__init__(mpss, parent)
         self.urls, self.request_ids = self.ready, itertools.count(1)
 
-    def once(self, province, method, path, body, headers):
+    def request_once(self, province, method, path, body, headers):
         request = urllib.request.Request(self.urls["provinces"][province][0] + path, body, headers, method=method)
         try:
             with urllib.request.urlopen(request, timeout=TIMEOUT) as response:
@@ -30,7 +30,7 @@ class Nation(DemoProcess):
         except urllib.error.HTTPError as error:
             return error.code, json.load(error)
 
-    def ask(self, method, path, body=None, province=SERVING, token=None):
+    def request(self, method, path, body=None, province=SERVING, token=None):
         """Sends a request, with `token` or as the built-in users, until the outcome is known. Returns the status and the body."""
         content, headers = None, development.bearer(token)
         if body is not None:
@@ -38,27 +38,27 @@ class Nation(DemoProcess):
             headers |= {"content-type": "application/json", "idempotency-key": f"prepared-{next(self.request_ids)}"}
 
         def attempt():
-            response = development.send(functools.partial(self.once, province), method, path, content, headers)
+            response = development.send(functools.partial(self.request_once, province), method, path, content, headers)
             return response[0] not in RETRYABLE and response
 
         return until(f"a response to {method} {path}", TIMEOUT, attempt)
 
-    def must(self, *asked, **how):
-        status, body = self.ask(*asked, **how)
+    def request_ok(self, *arguments, **options):
+        status, body = self.request(*arguments, **options)
         if status not in (200, 201, 202):
-            raise CheckFailed(f"{asked}: {status} {body}")
+            raise CheckFailed(f"{arguments}: {status} {body}")
         return body
 
     def settings(self, section, key):
-        """A secret of the nation, from a node's own settings."""
+        """Returns a setting from the configuration file of a node."""
         with open(os.path.join(self.data, f"{SERVING}-1.toml"), "rb") as file:
             return tomllib.load(file)[section][key]
 
-    def number_of(self, home, count):
-        """Numbers of a province, found by asking."""
+    def numbers_of(self, home, count):
+        """Returns `count` phone numbers whose home province is `home`, found by querying the number plan."""
         found = []
         for prefix in itertools.count(1_890_000):
-            told = self.ask("GET", f"/v1/number-plan/{prefix}0000")[1]
-            if told.get("home_province") == home and told.get("operator") == "china-telecom":
+            entry = self.request("GET", f"/v1/number-plan/{prefix}0000")[1]
+            if entry.get("home_province") == home and entry.get("operator") == "china-telecom":
                 found += [f"{prefix}{number:04}" for number in range(count)]
                 return found

@@ -6,11 +6,11 @@ import logging
 import os
 import threading
 
-from support.secure_demo import Door, Pages
+from support.secure_demo import ListenerClient, PageClient
 
 
-class Company:
-    """The provider, with somebody between it and the node who can change the ID token and sign it with a listed key."""
+class OidcProvider:
+    """The provider, with a hook that can alter the ID token and sign it with a published or an unpublished key."""
 
     def __init__(self):
         import oidc_provider_mock
@@ -29,18 +29,18 @@ class Company:
     def forge(self, response):
         from joserfc import jwt
 
-        said = response.get_json(silent=True) or {}
-        if self.forgery and "keys" in said:
+        body = response.get_json(silent=True) or {}
+        if self.forgery and "keys" in body:
             response.set_data(json.dumps({"keys": [self.listed.as_dict(private=False)]}))
-        elif self.forgery and "id_token" in said:
+        elif self.forgery and "id_token" in body:
             changes, key = self.forgery
-            claims = json.loads(base64.urlsafe_b64decode(said["id_token"].split(".")[1] + "==")) | changes
-            response.set_data(json.dumps(said | {"id_token": jwt.encode({"alg": "RS256", "kid": "second"}, claims, key)}))
+            claims = json.loads(base64.urlsafe_b64decode(body["id_token"].split(".")[1] + "==")) | changes
+            response.set_data(json.dumps(body | {"id_token": jwt.encode({"alg": "RS256", "kid": "second"}, claims, key)}))
         return response
 
     def sign_in(self, pages, account, forgery=None, finisher=None):
-        """The status of the page at which it ends."""
+        """Runs the sign-in flow and returns the status of the final page."""
         self.forgery = forgery
         page = pages.go("/operator/company").headers["location"].removeprefix(self.url)
-        back = Pages(Door(self.url, "", None)).go(page, sub=account).headers["location"]
-        return (finisher or pages).go(back.removeprefix(pages.door.url)).status
+        back = PageClient(ListenerClient(self.url, "", None)).go(page, sub=account).headers["location"]
+        return (finisher or pages).go(back.removeprefix(pages.client.url)).status

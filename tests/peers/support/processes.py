@@ -92,10 +92,10 @@ class Process:
 class AllInOne(Process):
     """`mpss demo` or `mpss sandbox`, started at a fixed business time. `ready` is the content of its ready file."""
 
-    def __init__(self, mpss, folder, command, *arguments, starts_at="2026-11-23T09:00:00+08:00"):
-        self.program, self.folder, self.ready_file = mpss, folder, folder / "ready.json"
+    def __init__(self, mpss, directory, command, *arguments, starts_at="2026-11-23T09:00:00+08:00"):
+        self.binary, self.directory, self.ready_file = mpss, directory, directory / "ready.json"
         line = [mpss, command, "--starts-at", starts_at, "--ready-file", self.ready_file, *arguments]
-        super().__init__(line, folder / f"{command}.log", {"TMPDIR": str(folder)}, folder)
+        super().__init__(line, directory / f"{command}.log", {"TMPDIR": str(directory)}, directory)
         try:
             self.ready = self.read_ready_file(self.ready_file)
         except BaseException:
@@ -130,16 +130,16 @@ class DemoProcess(AllInOne):
     }
 
     def __init__(self, mpss, parent, *arguments, settings=None, **options):
-        folder = Path(tempfile.mkdtemp(prefix="demo-", dir=parent))
+        directory = Path(tempfile.mkdtemp(prefix="demo-", dir=parent))
         arguments += tuple(f"--set={line}" for line in toml_lines(self.SETTINGS | (settings or {})))
         if "--secure" in arguments:
             # This mode takes no --data-dir, and so always chooses its own ports.
-            super().__init__(mpss, folder, "demo", *arguments, **options)
+            super().__init__(mpss, directory, "demo", *arguments, **options)
             self.data = Path(self.ready["ca"]).parent.parent
         else:
-            self.data = folder / "nation"
+            self.data = directory / "nation"
             self.write_addresses()
-            super().__init__(mpss, folder, "demo", "--data-dir", self.data, *arguments, **options)
+            super().__init__(mpss, directory, "demo", "--data-dir", self.data, *arguments, **options)
 
     def write_addresses(self):
         """Writes the file in which a demo keeps its addresses between runs, so that it uses a reserved network."""
@@ -156,9 +156,9 @@ def toml_lines(settings):
     return [f"{key} = {json.dumps(value)}" for key, value in settings.items()]
 
 
-def run(*command, typed="", codes=(0,), cwd=None, timeout=TIMEOUT):
+def run(*command, stdin="", codes=(0,), cwd=None, timeout=TIMEOUT):
     """Runs a command that must exit with one of `codes`, and returns its standard output and standard error."""
-    done = subprocess.run(command, input=typed, capture_output=True, text=True, timeout=timeout, cwd=cwd)
+    done = subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=timeout, cwd=cwd)
     if done.returncode not in codes:
         raise CheckFailed(f"{' '.join(map(str, command))}: exit code {done.returncode}\n{done.stdout}{done.stderr}")
     return done.stdout + done.stderr

@@ -6,15 +6,15 @@ COVERED = ("@method", "@target-uri", "content-type", "content-digest", "idempote
 
 
 def algorithms():
-    """The algorithms by their names: those of the library, and SM2 as gmssl has it."""
+    """Returns the signature algorithms by name: those of the library, and SM2 from gmssl."""
     from gmssl import sm2
     from http_message_signatures import algorithms as known
 
     def crypt(private, public):
-        made = sm2.CryptSM2(private, "")
-        # Given at once, one that happens to begin with 04 would be taken for one with a mark in front.
-        made.public_key = public
-        return made
+        cipher = sm2.CryptSM2(private, "")
+        # The constructor would mistake a leading 04 of the key for the uncompressed-point prefix.
+        cipher.public_key = public
+        return cipher
 
     class Sm2Sm3(known.HTTPSignatureAlgorithm):
         algorithm_id = "sm2-sm3"
@@ -33,14 +33,14 @@ def algorithms():
 
 
 def sm2_public(private):
-    """The public point of a private key, as gmssl writes it: without the mark in front."""
+    """Returns the public point of a private key in gmssl's format, without the 04 prefix."""
     from gmssl import sm2
 
     return sm2.CryptSM2(private, "")._kg(int(private, 16), sm2.default_ecc_table["g"])
 
 
 class Key:
-    """One key of an SP; which one it is called is the operator's to say."""
+    """A signing key of an SP. `id` is assigned when the key is registered."""
 
     def __init__(self, algorithm):
         from cryptography.hazmat.primitives import serialization
@@ -49,25 +49,25 @@ class Key:
         self.algorithm, self.id = algorithm, None
         if algorithm == "hmac-sha256":
             self.private = secrets.token_bytes(32)
-            self.set = {"secret": self.private.hex()}
+            self.registration = {"secret": self.private.hex()}
         elif algorithm == "ed25519":
             self.private = ed25519.Ed25519PrivateKey.generate()
             raw = serialization.Encoding.Raw, serialization.PublicFormat.Raw
-            self.set = {"public_key": self.private.public_key().public_bytes(*raw).hex()}
+            self.registration = {"public_key": self.private.public_key().public_bytes(*raw).hex()}
         else:
             self.private = f"{secrets.randbelow(1 << 255) + 1:064x}"
-            self.set = {"public_key": "04" + sm2_public(self.private)}
+            self.registration = {"public_key": "04" + sm2_public(self.private)}
 
 
 class Message:
-    """A request as the library wants to see one."""
+    """A request in the form that http-message-signatures expects."""
 
     def __init__(self, method, url, headers):
         self.method, self.url, self.headers = method, url, headers
 
 
-class OneKey:
-    """Resolves the one key there is."""
+class KeyResolver:
+    """Resolves one private key, and public keys by id."""
 
     def __init__(self, private=None, public=None):
         self.private, self.public = private, public

@@ -22,34 +22,34 @@ PASSWORD, OTHER_PASSWORD = "482913", "591837"
 PRICE = "12.30"
 
 
-class Centre(Process):
+class SmsGateway(Process):
     """The gateway and its handsets: a Node.js script in this directory."""
 
     def __init__(self, script, *arguments):
-        log = Path(tempfile.mkdtemp(prefix="centre-", dir="."), f"{script}.log")
+        log = Path(tempfile.mkdtemp(prefix="gateway-", dir="."), f"{script}.log")
         super().__init__(["node", Path(__file__).with_name(script), *arguments], log)
         self.ports = json.loads(self.wait_for(f"{script} listens", lambda: re.search(r"^{.*}$", self.log.read_text(), re.MULTILINE))[0])
 
-    def ask(self, method, path, body=None):
+    def request(self, method, path, body=None):
         connection = http.client.HTTPConnection("127.0.0.1", self.ports["control"], timeout=TIMEOUT)
         try:
             connection.request(method, path, None if body is None else json.dumps(body))
-            answer = connection.getresponse()
-            text = answer.read()
+            response = connection.getresponse()
+            text = response.read()
         finally:
             connection.close()
-        expect(f"{method} {path}", answer.status, 200)
+        expect(f"{method} {path}", response.status, 200)
         return json.loads(text)
 
-    def seen(self):
-        return self.ask("GET", "/seen")
+    def state(self):
+        return self.request("GET", "/state")
 
-    def behaves(self, manner):
-        self.ask("PUT", "/manner", manner)
+    def set_faults(self, faults):
+        self.request("PUT", "/faults", faults)
 
 
-class Country(Cluster):
-    """Three nodes and an SP that send SMS through `centre`. `settings` is a function, as for `Cluster`."""
+class SmsCluster(Cluster):
+    """Three nodes and an SP that send SMS through `gateway`. `settings` is a function, as for `Cluster`."""
 
     SETTINGS = {
         "outbox.pause_min_ms": 50,
@@ -58,25 +58,25 @@ class Country(Cluster):
         "smpp.give_up_ms": 300_000,
     }
 
-    def __init__(self, mpss, parent, centre, settings):
-        self.centre = centre
+    def __init__(self, mpss, parent, gateway, settings):
+        self.gateway = gateway
         super().__init__(mpss, parent, lambda *node: self.SETTINGS | settings(*node), sms=False)
 
     def audit(self, msisdn):
-        return self.must("GET", f"/v1/texts?msisdn={msisdn}&limit=500")
+        return self.request_ok("GET", f"/v1/texts?msisdn={msisdn}&limit=500")
 
     def totals(self):
-        return self.must("GET", "/v1/texts")["totals"]
+        return self.request_ok("GET", "/v1/texts")["totals"]
 
 
-# What each text says, in Chinese and English.
-TEXTS = {
+# A pattern for each kind of SMS, in Chinese and English.
+SMS_PATTERNS = {
     "opened": r"您的虚拟账户已开通|account is open",
     "topped up": r"充值100\.00元成功|100\.00 yuan topped up",
     "bought": r"支付12\.30元成功|You paid 12\.30 yuan",
     "accounts": r"虚拟账户(正常|已冻结)，可用余额|stored-value account (active|frozen), available",
     "frozen": r"虚拟账户已冻结，冻结期间|account is frozen",
-    "thawed": r"虚拟账户已解冻|no longer frozen",
+    "unfrozen": r"虚拟账户已解冻|no longer frozen",
     "sent": r"您向\d{3}\*{4}\d{4}转[帐账]|You sent",
     "received": r"向您转[帐账]|sent you",
     "help": r"可发送：KT 密码；.*；BZ。$|You may send: OPEN password; .*; HELP\.$",
@@ -84,129 +84,129 @@ TEXTS = {
     "wrong password": r"冻结未成功：支付密码错误|FREEZE was refused: wrong password",
     "changed": r"虚拟账户已变更|account was changed",
     "statement": r"-12\.30元；.*可用余额|-12\.30 yuan; .*available",
-    "not so": r"指令格式不正确|Please send: ",
-    "asked": r"同意请回复Y(\d{6})|Reply Y(\d{6}) to agree",
+    "syntax error": r"指令格式不正确|Please send: ",
+    "confirmation request": r"同意请回复Y(\d{6})|Reply Y(\d{6}) to agree",
     "declined": r"您已拒绝该笔支付|You have declined the payment",
 }
 
-OPENING = ["KT 482913", "kt482913", "ＫＴ　４８２９１３", "开通 482913", " KT#482913# ", "OPEN 482913", "Kt*482913 482913"]
-ASKING = ["YE", "余额", "ye ", "ＹＥ", "BALANCE"]
+OPEN_COMMANDS = ["KT 482913", "kt482913", "ＫＴ　４８２９１３", "开通 482913", " KT#482913# ", "OPEN 482913", "Kt*482913 482913"]
+BALANCE_COMMANDS = ["YE", "余额", "ye ", "ＹＥ", "BALANCE"]
 
 
 class Subscriber:
-    """One subscriber and the texts that must reach the handset."""
+    """One subscriber and the SMS that must reach the handset."""
 
-    def __init__(self, country, number, product):
-        self.country, self.number, self.product = country, number, product
+    def __init__(self, cluster, number, product):
+        self.cluster, self.number, self.product = cluster, number, product
         self.msisdn = f"1890080{number:04}"
         self.expected = collections.Counter()
         self.account = None
 
-    def sends(self, text):
-        self.country.centre.ask("POST", "/words", {"from": self.msisdn, "text": text})
+    def send_sms(self, text):
+        self.cluster.gateway.request("POST", "/inbound", {"from": self.msisdn, "text": text})
 
-    def shown(self):
-        status, body = self.country.ask("GET", f"/v1/subscribers/{self.msisdn}")
+    def get_account(self):
+        status, body = self.cluster.request("GET", f"/v1/subscribers/{self.msisdn}")
         return body["accounts"][0] if status == 200 and body["accounts"] else None
 
-    def status(self, wanted):
-        until(f"{self.msisdn} is {wanted}", TIMEOUT, lambda: (self.shown() or {}).get("status") == wanted)
+    def status(self, expected):
+        until(f"{self.msisdn} is {expected}", TIMEOUT, lambda: (self.get_account() or {}).get("status") == expected)
 
-    def gets(self, *texts):
+    def expect_sms(self, *texts):
         self.expected.update(texts)
 
     def morning(self):
-        """An account is opened by text, topped up and used."""
-        self.sends(OPENING[self.number % len(OPENING)])
+        """Opens an account by SMS, tops it up and buys."""
+        self.send_sms(OPEN_COMMANDS[self.number % len(OPEN_COMMANDS)])
         self.status("active")
-        self.account = self.shown()["account_id"]
+        self.account = self.get_account()["account_id"]
         body = {"method": "cash", "amount": "100.00"}
-        self.country.must("POST", f"/v1/accounts/{self.account}/top-ups", body)
+        self.cluster.request_ok("POST", f"/v1/accounts/{self.account}/top-ups", body)
         body = {"msisdn": self.msisdn, "product_id": self.product, "quantity": 1, "account_kind": "virtual"}
-        self.country.must("POST", "/v1/orders", body | {"payment_password": PASSWORD, "channel": "app"})
-        self.gets("opened", "topped up", "bought")
+        self.cluster.request_ok("POST", "/v1/orders", body | {"payment_password": PASSWORD, "channel": "app"})
+        self.expect_sms("opened", "topped up", "bought")
 
     def afternoon(self, others):
-        """Commands by text, other ones for each."""
+        """Sends SMS commands, which vary with the subscriber's number."""
         kind = self.number % 7
         if kind == 0:
-            self.sends(f"DJ {PASSWORD}")
+            self.send_sms(f"DJ {PASSWORD}")
             self.status("frozen")
-            self.sends(f"jd　{PASSWORD}")
+            self.send_sms(f"jd　{PASSWORD}")
             self.status("active")
-            self.gets("frozen", "thawed")
+            self.expect_sms("frozen", "unfrozen")
         elif kind == 1:
             other = others[(self.number // 7) % len(others)]
-            before = self.shown()["balance"]
-            self.sends(f"ZF {other.msisdn} 1.50 {PASSWORD}")
-            until("the money has left", TIMEOUT, lambda: self.shown()["balance"] != before)
-            self.gets("sent")
-            other.gets("received")
+            before = self.get_account()["balance"]
+            self.send_sms(f"ZF {other.msisdn} 1.50 {PASSWORD}")
+            until("the transfer is debited", TIMEOUT, lambda: self.get_account()["balance"] != before)
+            self.expect_sms("sent")
+            other.expect_sms("received")
         elif kind == 2:
-            self.sends("帮助" if self.number % 4 else "HELP")
-            self.sends("MX")
-            self.gets("help", "statement")
+            self.send_sms("帮助" if self.number % 4 else "HELP")
+            self.send_sms("MX")
+            self.expect_sms("help", "statement")
         elif kind == 3:
-            self.sends("是")
-            self.sends("DJ 111112")
-            # Nobody understands these: help comes once.
-            self.sends("你好")
-            self.sends("在吗")
-            self.gets("code needed", "wrong password", "help")
+            self.send_sms("是")
+            self.send_sms("DJ 111112")
+            # Two unknown commands get only one help SMS.
+            self.send_sms("你好")
+            self.send_sms("在吗")
+            self.expect_sms("code needed", "wrong password", "help")
         elif kind == 4:
-            self.sends(f"GM {PASSWORD} {OTHER_PASSWORD}")
-            self.sends("ZF 5")
-            self.gets("changed", "not so")
+            self.send_sms(f"GM {PASSWORD} {OTHER_PASSWORD}")
+            self.send_sms("ZF 5")
+            self.expect_sms("changed", "syntax error")
         elif kind == 5:
-            self.is_asked("Y" if self.number % 2 else "n ")
+            self.confirm_payment("Y" if self.number % 2 else "n ")
         else:
-            self.sends(f"XE 50 80.00 {PASSWORD}")
-            until("the limits are new", TIMEOUT, lambda: self.shown()["daily_limit"] == "80.00")
-            self.gets("changed")
-        self.sends(ASKING[self.number % len(ASKING)])
-        self.gets("accounts")
+            self.send_sms(f"XE 50 80.00 {PASSWORD}")
+            until("the limits are changed", TIMEOUT, lambda: self.get_account()["daily_limit"] == "80.00")
+            self.expect_sms("changed")
+        self.send_sms(BALANCE_COMMANDS[self.number % len(BALANCE_COMMANDS)])
+        self.expect_sms("accounts")
 
-    def is_asked(self, word):
-        """A shop asks for money; the subscriber reads the code on the handset and gives a word."""
+    def confirm_payment(self, reply):
+        """Places an order that needs confirmation, and replies with `reply` and the code from the SMS."""
         body = {"msisdn": self.msisdn, "product_id": self.product, "quantity": 1, "account_kind": "virtual"}
         body |= {"channel": "app", "confirm_by_sms": True}
-        order = self.country.must("POST", "/v1/orders", body)["order_id"]
+        order = self.cluster.request_ok("POST", "/v1/orders", body)["order_id"]
 
         def code():
-            found = re.search(TEXTS["asked"], self.read())
+            found = re.search(SMS_PATTERNS["confirmation request"], self.read())
             return found and (found[1] or found[2])
 
-        self.sends(word + until(f"{self.msisdn} reads the code", TIMEOUT, code))
-        ended = "delivered" if word == "Y" else "declined"
-        until(f"the order is {ended}", TIMEOUT, lambda: self.country.must("GET", f"/v1/orders/{order}")["status"] == ended)
-        self.gets("asked", "bought" if word == "Y" else "declined")
+        self.send_sms(reply + until(f"{self.msisdn} reads the code", TIMEOUT, code))
+        final_status = "delivered" if reply == "Y" else "declined"
+        until(f"the order is {final_status}", TIMEOUT, lambda: self.cluster.request_ok("GET", f"/v1/orders/{order}")["status"] == final_status)
+        self.expect_sms("confirmation request", "bought" if reply == "Y" else "declined")
 
     def read(self):
-        """All texts that stand whole on the handset."""
-        texts, _ = joined_so_far(self.country.centre.seen()["handsets"].get(self.msisdn, []))
+        """Returns the text of all complete SMS on the handset."""
+        texts, _ = reassemble_partial(self.cluster.gateway.state()["handsets"].get(self.msisdn, []))
         return "\n".join(texts)
 
 
-def open_shop(country):
-    url = f"http://{country.sp}/sps/peer-sp/notices"
-    sp = country.must("POST", "/v1/sps", {"name": "peer-sp", "notice_url": url})["sp_id"]
+def create_products(cluster):
+    url = f"http://{cluster.sp}/sps/peer-sp/notices"
+    sp = cluster.request_ok("POST", "/v1/sps", {"name": "peer-sp", "notice_url": url})["sp_id"]
     body = {"sp_id": sp, "title": "双色球", "application": "lottery", "scope": "local", "price": PRICE}
-    product = country.must("POST", "/v1/products", body)["product_id"]
-    country.must("POST", f"/v1/products/{product}/review", {"decision": "approve"})
-    country.must("POST", f"/v1/products/{product}/publish", {})
+    product = cluster.request_ok("POST", "/v1/products", body)["product_id"]
+    cluster.request_ok("POST", f"/v1/products/{product}/review", {"decision": "approve"})
+    cluster.request_ok("POST", f"/v1/products/{product}/publish", {})
     return product
 
 
-def joined(arrived):
-    """The texts of one handset: parts put together as a handset does. A part that comes twice is one too many."""
-    texts, open_groups = joined_so_far(arrived)
+def reassemble(arrived):
+    """Reassembles the multipart SMS of one handset. Fails if a part is missing or duplicated."""
+    texts, open_groups = reassemble_partial(arrived)
     if open_groups:
-        raise CheckFailed(f"parts are missing of {list(open_groups)}")
+        raise CheckFailed(f"incomplete multipart SMS: {list(open_groups)}")
     return texts
 
 
-def joined_so_far(arrived):
-    """The whole texts, and the parts of those that are not whole yet. Texts may have one reference: it is a byte."""
+def reassemble_partial(arrived):
+    """Returns the complete SMS and the parts of the incomplete ones. References are one byte, so they may repeat."""
     texts, open_groups = [], {}
     for one in arrived:
         if "part" not in one:
@@ -215,7 +215,7 @@ def joined_so_far(arrived):
         key = (one["part"]["reference"], one["part"]["of"])
         group = open_groups.setdefault(key, {})
         if one["part"]["at"] in group:
-            raise CheckFailed(f"part {one['part']} came twice")
+            raise CheckFailed(f"part {one['part']} arrived twice")
         group[one["part"]["at"]] = one["text"]
         if len(group) == key[1]:
             texts.append("".join(group[at] for at in sorted(group)))
@@ -223,27 +223,27 @@ def joined_so_far(arrived):
     return texts, open_groups
 
 
-def run_day(country, subscribers):
+def run_day(cluster, subscribers):
     """The subscribers' morning and afternoon. The leader is killed in the afternoon, and restarted after the election."""
     with concurrent.futures.ThreadPoolExecutor(24) as threads:
         list(threads.map(Subscriber.morning, subscribers))
         others = [one for one in subscribers if one.number % 7 == 2]
         afternoons = [threads.submit(one.afternoon, others) for one in subscribers]
-        leader = country.leader()
-        country.kill(leader)
-        country.leader()
-        country.start(leader)
-        country.wait_ready(leader)
+        leader = cluster.leader()
+        cluster.kill(leader)
+        cluster.leader()
+        cluster.start(leader)
+        cluster.wait_ready(leader)
         for afternoon in afternoons:
             afternoon.result()
-    until("all inbound SMS are accepted", TIMEOUT, lambda: country.centre.seen()["wordsPending"] == 0)
+    until("all inbound SMS are accepted", TIMEOUT, lambda: cluster.gateway.state()["inboundPending"] == 0)
 
 
-def settle(country):
-    """Waits until every SMS has a final status, and returns what the gateway has seen."""
+def drain(cluster):
+    """Waits until every SMS has a final status, and returns the gateway's state."""
 
     def is_idle():
-        totals = country.totals()
+        totals = cluster.totals()
         return totals["waiting"] + totals["sending"] + totals["sent"] == 0
 
     def stays_idle():
@@ -255,21 +255,21 @@ def settle(country):
     try:
         until("every SMS has a final status", TIMEOUT, stays_idle)
     except CheckFailed as error:
-        raise CheckFailed(f"{error}; {country.totals()}") from None
-    return country.centre.seen()
+        raise CheckFailed(f"{error}; {cluster.totals()}") from None
+    return cluster.gateway.state()
 
 
-def as_expected(subscribers, failing, seen):
-    """What stands on each handset, in words."""
+def expect_handsets(subscribers, failing, state):
+    """Checks that each handset has exactly the expected kinds of SMS."""
     for one in subscribers:
-        messages = seen["handsets"].get(one.msisdn, [])
+        messages = state["handsets"].get(one.msisdn, [])
         if one.msisdn in failing:
             expect(f"on the handset of {one.msisdn}", messages, [])
             continue
         got = collections.Counter()
-        for text in joined(messages):
-            kinds = [kind for kind, pattern in TEXTS.items() if re.search(pattern, text)]
+        for text in reassemble(messages):
+            kinds = [kind for kind, pattern in SMS_PATTERNS.items() if re.search(pattern, text)]
             if len(kinds) != 1 or not text.startswith(("【移动支付】", "[Mobile Payment] ")):
                 raise CheckFailed(f"{one.msisdn}: {text!r} is {kinds}")
             got[kinds[0]] += 1
-        expect(f"texts of {one.msisdn}", dict(got), dict(one.expected))
+        expect(f"SMS of {one.msisdn}", dict(got), dict(one.expected))

@@ -1,9 +1,9 @@
-// An SMS centre and its handsets: SMPP 3.4 as the npm package `smpp` speaks it.
+// A test SMSC with handsets: SMPP 3.4 by the npm package `smpp`.
 //
-//   node smsc.js SYSTEM_ID PASSWORD SOURCE     prints {"smpp": port, "control": port} in one line
+//   node smsc.js SYSTEM_ID PASSWORD SOURCE    prints {"smpp": port, "control": port} in one line
 //
-// How badly it behaves is set over HTTP (PUT /manner), what subscribers send is told it there (POST /words), and what it
-// and its handsets have seen is shown there (GET /seen). All dice are thrown from one seed.
+// Control API: PUT /faults sets the fault profile, POST /inbound sends an SMS from a subscriber, and GET /state returns the counters
+// and handsets. Random choices use a fixed seed.
 'use strict';
 
 const http = require('http');
@@ -12,8 +12,8 @@ const smpp = require('smpp');
 const [systemId, password, source] = process.argv.slice(2);
 const COUNTRY = '86';
 
-// Shares of what happens, 0 to 1, and times in ms.
-const manner = {
+// Probabilities from 0 to 1, and times in ms.
+const faults = {
   lostBefore: 0,
   lostAfter: 0,
   throttled: 0,
@@ -26,27 +26,27 @@ const manner = {
   againMs: 1000,
 };
 
-// Numbers whose handsets never take a message, and how their receipts say so.
+// Numbers whose handsets accept no SMS, with the state and error code of their receipts.
 const failing = new Map();
 
 const messages = new Map(); // by id
-const handsets = new Map(); // by number: what arrived, in order
-const words = []; // what subscribers have sent
+const handsets = new Map(); // by number: the SMS received, in order
+const inbound = []; // SMS from subscribers
 const counts = {
-  submitted: 0, taken: 0, lostBefore: 0, lostAfter: 0, throttled: 0, dropped: 0, binds: 0, wrongBinds: 0,
-  receipts: 0, receiptsAgain: 0, cancels: 0, cancelled: 0, queries: 0, wordsAgain: 0, boundAtOnceMax: 0,
+  submitted: 0, accepted: 0, lostBefore: 0, lostAfter: 0, throttled: 0, dropped: 0, binds: 0, wrongBinds: 0,
+  receipts: 0, receiptsAgain: 0, cancels: 0, cancelled: 0, queries: 0, inboundAgain: 0, boundAtOnceMax: 0,
 };
 const sources = new Set();
 
 let state = 20261127;
 function chance(share) {
-  // xorshift32: the same throws in every run.
+  // xorshift32, so that every run has the same sequence.
   state ^= state << 13; state ^= state >>> 17; state ^= state << 5;
   return (state >>> 0) / 4294967296 < share;
 }
 
 let bound = [];
-// As high as a centre's that has run for years: the decimal reading of one id is not the hexadecimal one of another.
+// Ids start high, as at a long-running SMSC, so that no decimal id equals the hexadecimal form of another.
 const FIRST_ID = 0x30000000;
 let lastId = FIRST_ID;
 
@@ -59,43 +59,43 @@ function stamp(at) {
   return two(at.getFullYear() % 100) + two(at.getMonth() + 1) + two(at.getDate()) + two(at.getHours()) + two(at.getMinutes());
 }
 
-// Sends something to the ESME until it is acknowledged; sometimes once more although it was.
-function tell(pdu, done) {
+// Sends a deliver_sm to the ESME until it is acknowledged. Sometimes sends it again afterwards.
+function deliver(pdu, done) {
   const session = bound[bound.length - 1];
-  const again = (ms) => setTimeout(() => tell(pdu, done), ms);
-  if (!session) return void again(manner.againMs);
-  let answered = false;
-  const timer = setTimeout(() => { if (!answered) { answered = true; done(true); tell(pdu, done); } }, 4 * manner.againMs);
-  const sent = session.deliver_sm({ ...pdu }, (answer) => {
-    if (answered) return;
-    answered = true;
+  const again = (ms) => setTimeout(() => deliver(pdu, done), ms);
+  if (!session) return void again(faults.againMs);
+  let acknowledged = false;
+  const timer = setTimeout(() => { if (!acknowledged) { acknowledged = true; done(true); deliver(pdu, done); } }, 4 * faults.againMs);
+  const sent = session.deliver_sm({ ...pdu }, (reply) => {
+    if (acknowledged) return;
+    acknowledged = true;
     clearTimeout(timer);
-    if (answer.command_status !== smpp.ESME_ROK) return void again(manner.againMs);
-    if (chance(manner.repeated)) {
-      // Its answer got lost, as it were.
+    if (reply.command_status !== smpp.ESME_ROK) return void again(faults.againMs);
+    if (chance(faults.repeated)) {
+      // Simulates a lost acknowledgement.
       done(true);
-      return void again(manner.againMs / 2);
+      return void again(faults.againMs / 2);
     }
     done(false);
   });
-  if (!sent && !answered) { answered = true; clearTimeout(timer); again(manner.againMs); }
+  if (!sent && !acknowledged) { acknowledged = true; clearTimeout(timer); again(faults.againMs); }
 }
 
 function receipt(message) {
   const stat = { DELIVERED: 'DELIVRD', UNDELIVERABLE: 'UNDELIV', EXPIRED: 'EXPIRED', DELETED: 'DELETED' }[message.state];
-  // Many centres answer with a hexadecimal id and write it as a decimal number into the receipt.
+  // Many SMSCs return a hexadecimal id in the response and a decimal one in the receipt.
   const id = message.number % 5 === 0 ? String(message.number) : message.id;
   const text = `id:${id} sub:001 dlvrd:${message.state === 'DELIVERED' ? '001' : '000'} ` +
     `submit date:${stamp(message.at)} done date:${stamp(new Date())} stat:${stat} err:${message.error || '000'} text:`;
   const pdu = { source_addr: message.to, destination_addr: message.from, esm_class: 4, short_message: text };
-  // Some centres say it in words only, some in parameters too; some give our reference back.
+  // Some SMSCs report the state only in the text, others also in TLVs. Some echo the message reference.
   if (message.number % 2 === 0) {
     pdu.receipted_message_id = id;
     pdu.message_state = smpp.MESSAGE_STATE[message.state];
   }
   if (message.number % 3 === 0 && message.reference !== undefined) pdu.user_message_reference = message.reference;
   counts.receipts += 1;
-  tell(pdu, (again) => { if (again) counts.receiptsAgain += 1; });
+  deliver(pdu, (again) => { if (again) counts.receiptsAgain += 1; });
 }
 
 function arrive(message) {
@@ -114,52 +114,52 @@ function arrive(message) {
   receipt(message);
 }
 
-function take(pdu) {
+function accept(pdu) {
   lastId += 1;
-  counts.taken += 1;
+  counts.accepted += 1;
   const id = lastId.toString(16).padStart(8, '0');
   const body = pdu.short_message;
   const udh = body.udh && body.udh.find((element) => element[0] === 0);
   const message = {
     id, number: lastId, from: pdu.source_addr, to: pdu.destination_addr, text: body.message, udh: udh && [...udh],
-    coding: pdu.data_coding, state: 'ENROUTE', at: new Date(), wants: pdu.registered_delivery,
+    coding: pdu.data_coding, state: 'ENROUTE', at: new Date(), registeredDelivery: pdu.registered_delivery,
     reference: pdu.user_message_reference, validityHours: pdu.validity_period && Math.round((pdu.validity_period - Date.now()) / 3600000),
   };
   messages.set(id, message);
   sources.add(message.from);
-  setTimeout(() => arrive(message), chance(manner.slow) ? manner.slowMs : manner.deliverMs * (0.5 + (lastId % 7) / 7));
+  setTimeout(() => arrive(message), chance(faults.slow) ? faults.slowMs : faults.deliverMs * (0.5 + (lastId % 7) / 7));
   return id;
 }
 
 function submit(session, pdu) {
   counts.submitted += 1;
-  if (chance(manner.throttled)) {
+  if (chance(faults.throttled)) {
     counts.throttled += 1;
     return void session.send(pdu.response({ command_status: smpp.ESME_RTHROTTLED }));
   }
-  if (chance(manner.lostBefore)) {
+  if (chance(faults.lostBefore)) {
     counts.lostBefore += 1;
     return;
   }
-  const id = take(pdu);
-  if (chance(manner.lostAfter)) {
+  const id = accept(pdu);
+  if (chance(faults.lostAfter)) {
     counts.lostAfter += 1;
     return;
   }
-  setTimeout(() => session.send(pdu.response({ message_id: id })), lastId % 4 === 0 ? 2 * manner.deliverMs : 5);
+  setTimeout(() => session.send(pdu.response({ message_id: id })), lastId % 4 === 0 ? 2 * faults.deliverMs : 5);
 }
 
 function cancel(session, pdu) {
   counts.cancels += 1;
-  const meant = [...messages.values()].filter((message) => message.state === 'ENROUTE' &&
+  const matching = [...messages.values()].filter((message) => message.state === 'ENROUTE' &&
     (pdu.message_id ? message.id === pdu.message_id
       : message.from === pdu.source_addr && message.to === pdu.destination_addr));
-  for (const message of meant) {
+  for (const message of matching) {
     counts.cancelled += 1;
     message.state = 'DELETED';
     receipt(message);
   }
-  session.send(pdu.response({ command_status: meant.length ? smpp.ESME_ROK : smpp.ESME_RCANCELFAIL }));
+  session.send(pdu.response({ command_status: matching.length ? smpp.ESME_ROK : smpp.ESME_RCANCELFAIL }));
 }
 
 function query(session, pdu) {
@@ -188,8 +188,8 @@ const server = smpp.createServer({}, (session) => {
   });
   session.on('enquire_link', (pdu) => session.send(pdu.response()));
   session.on('unbind', (pdu) => { session.send(pdu.response()); session.close(); });
-  const whenBound = (act) => (pdu) => {
-    if (isBound) act(session, pdu);
+  const whenBound = (handler) => (pdu) => {
+    if (isBound) handler(session, pdu);
     else session.send(pdu.response({ command_status: smpp.ESME_RINVBNDSTS }));
   };
   session.on('submit_sm', whenBound(submit));
@@ -200,16 +200,16 @@ server.on('error', (error) => { console.error(error); process.exit(1); });
 
 let dropAt = 0;
 setInterval(() => {
-  if (!manner.dropEveryMs) { dropAt = 0; return; }
+  if (!faults.dropEveryMs) { dropAt = 0; return; }
   const now = Date.now();
-  if (!dropAt) dropAt = now + manner.dropEveryMs;
+  if (!dropAt) dropAt = now + faults.dropEveryMs;
   if (now >= dropAt) {
-    dropAt = now + manner.dropEveryMs;
+    dropAt = now + faults.dropEveryMs;
     for (const session of [...bound]) { counts.dropped += 1; session.destroy(); }
   }
 }, 100);
 
-function seen() {
+function snapshot() {
   const states = {};
   const undelivered = [];
   for (const message of messages.values()) {
@@ -217,20 +217,20 @@ function seen() {
     if (message.state !== 'DELIVERED') undelivered.push({ id: message.id, to: bare(message.to), state: message.state, error: message.error });
   }
   return {
-    counts, states, undelivered, bound: bound.length, sources: [...sources], words: words.length,
-    wordsPending: words.filter((one) => !one.done).length, handsets: Object.fromEntries(handsets),
-    unasked: [...messages.values()].filter((message) => message.wants !== 1).length,
+    counts, states, undelivered, bound: bound.length, sources: [...sources], inbound: inbound.length,
+    inboundPending: inbound.filter((one) => !one.done).length, handsets: Object.fromEntries(handsets),
+    withoutReceiptRequest: [...messages.values()].filter((message) => message.registeredDelivery !== 1).length,
     validityHours: [...new Set([...messages.values()].map((message) => message.validityHours))],
   };
 }
 
-function hear(one) {
+function receiveInbound(one) {
   const entry = { ...one, done: false };
-  words.push(entry);
+  inbound.push(entry);
   const pdu = { source_addr: COUNTRY + one.from, destination_addr: source, esm_class: 0, short_message: one.text };
-  // Latin words in the default alphabet, others in UCS2.
+  // ASCII text uses the default alphabet, other text UCS2.
   pdu.data_coding = /^[\x20-\x7e]*$/.test(one.text) ? 0 : 8;
-  tell(pdu, (again) => { entry.done = true; if (again) counts.wordsAgain += 1; });
+  deliver(pdu, (again) => { entry.done = true; if (again) counts.inboundAgain += 1; });
 }
 
 const control = http.createServer((request, response) => {
@@ -238,14 +238,14 @@ const control = http.createServer((request, response) => {
   request.on('data', (chunk) => chunks.push(chunk));
   request.on('end', () => {
     const body = chunks.length ? JSON.parse(Buffer.concat(chunks).toString('utf8')) : undefined;
-    let answer = {};
-    if (request.method === 'GET' && request.url === '/seen') answer = seen();
-    else if (request.method === 'PUT' && request.url === '/manner') answer = Object.assign(manner, body);
+    let reply = {};
+    if (request.method === 'GET' && request.url === '/state') reply = snapshot();
+    else if (request.method === 'PUT' && request.url === '/faults') reply = Object.assign(faults, body);
     else if (request.method === 'PUT' && request.url === '/failing') failing.set(body.number, body);
-    else if (request.method === 'POST' && request.url === '/words') hear(body);
+    else if (request.method === 'POST' && request.url === '/inbound') receiveInbound(body);
     else response.statusCode = 404;
     response.setHeader('content-type', 'application/json');
-    response.end(JSON.stringify(answer));
+    response.end(JSON.stringify(reply));
   });
 });
 

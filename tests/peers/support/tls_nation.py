@@ -13,7 +13,7 @@ from support import development
 from support.checks import TIMEOUT, CheckFailed, until
 from support.processes import FIRST_PORT, Process, reserve_network, run
 
-AT_ROOT = "--dir root --passphrase-file passphrase"
+ROOT_OPTIONS = "--dir root --passphrase-file passphrase"
 # All nodes share this machine, which may stall, and one subscriber buys everything.
 SETTINGS = """
 [replication]
@@ -26,7 +26,7 @@ try_deadline_ms = 20000
 payment_deadline_ms = 50000
 circuit_failures = 1000
 """
-DOOR = "[door]\nrequest_deadline_ms = 60000\n" + "".join(f"{caller}_requests_per_second = 0\n" for caller in ("subscriber", "address", "person"))
+HTTP_SETTINGS = "[door]\nrequest_deadline_ms = 60000\n" + "".join(f"{caller}_requests_per_second = 0\n" for caller in ("subscriber", "address", "person"))
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
@@ -36,45 +36,45 @@ class Node:
         self.host, self.url, self.ports = host, f"http://{host}:{port}", {"peer": port + 1, "raft": port + 2}
         self.process = None
 
-    def start(self, program, environment):
-        self.process = Process([program, "serve", "--config", self.config], self.log, environment)
+    def start(self, binary, environment):
+        self.process = Process([binary, "serve", "--config", self.config], self.log, environment)
 
     def kill(self):
         if self.process:
             self.process.kill()
 
-    def ask(self, path, body=None, key="", token=None):
-        """Sends a request with `token`, or else as the built-in users. Returns status and text; status 0 without an answer."""
+    def request(self, path, body=None, key="", token=None):
+        """Sends a request with `token`, or else as the built-in users. Returns the status (0 without a response) and the body."""
         headers = {"content-type": "application/json", "idempotency-key": key} if key else {}
         method, content = ("GET", None) if body is None else ("POST", json.dumps(body).encode())
-        return development.send(self.once, method, path, content, headers | development.bearer(token))
+        return development.send(self.request_once, method, path, content, headers | development.bearer(token))
 
-    def once(self, method, path, body, headers):
+    def request_once(self, method, path, body, headers):
         request = urllib.request.Request(self.url + path, body, headers, method=method)
         try:
-            with DIRECT.open(request, timeout=TIMEOUT) as answer:
-                return answer.status, answer.read().decode()
+            with DIRECT.open(request, timeout=TIMEOUT) as response:
+                return response.status, response.read().decode()
         except urllib.error.HTTPError as error:
             return error.code, error.read().decode()
         except OSError as error:
             return 0, str(error)
 
-    def must(self, path, body=None, token=None):
+    def request_ok(self, path, body=None, token=None):
         """Sends a request with one idempotency key until the outcome is known."""
         key = uuid.uuid4().hex
 
-        def once():
-            status, text = self.ask(path, body, key, token)
+        def attempt():
+            status, text = self.request(path, body, key, token)
             if 400 <= status < 500:
                 raise CheckFailed(f"{path}: {text}")
             return 200 <= status < 300 and json.loads(text)
 
-        return until(f"an answer to {path}", TIMEOUT, once)
+        return until(f"a response to {path}", TIMEOUT, attempt)
 
     def metric(self, name, **labels):
-        lines = [line for line in self.ask("/metrics")[1].splitlines() if line.startswith(name)]
-        wanted = [line for line in lines if all(f'{label}="{value}"' in line for label, value in labels.items())]
-        return sum(float(line.split()[-1]) for line in wanted)
+        lines = [line for line in self.request("/metrics")[1].splitlines() if line.startswith(name)]
+        matching = [line for line in lines if all(f'{label}="{value}"' in line for label, value in labels.items())]
+        return sum(float(line.split()[-1]) for line in matching)
 
     def reload(self, awaited="a new certificate is active"):
         before = Path(self.log).read_text().count(awaited)
@@ -83,13 +83,13 @@ class Node:
 
 
 class Nation:
-    def __init__(self, program, codes):
-        self.program, host = program, f"{reserve_network()}.1"
+    def __init__(self, binary, codes):
+        self.binary, host = binary, f"{reserve_network()}.1"
         self.nodes = {}
         Path("passphrase").write_text("correct horse battery staple\n")
-        self.mpss(f"ca init --nation 中国电信 {AT_ROOT}")
-        for place, code in enumerate(codes):
-            port = FIRST_PORT + 30 * place
+        self.mpss(f"ca init --nation 中国电信 {ROOT_OPTIONS}")
+        for index, code in enumerate(codes):
+            port = FIRST_PORT + 30 * index
             self.mpss(f"init {code} --province {code} --port {port}")
             self.nodes[code] = [Node(code, number + 1, host, port + 10 * number) for number in range(3)]
         addresses = "".join(
@@ -99,41 +99,41 @@ class Nation:
         )
         for node in self.all():
             config = Path(node.config)
-            config.write_text(config.read_text().replace("127.0.0.1", host) + DOOR + SETTINGS + addresses)
+            config.write_text(config.read_text().replace("127.0.0.1", host) + HTTP_SETTINGS + SETTINGS + addresses)
 
     def all(self):
         return [node for nodes in self.nodes.values() for node in nodes]
 
     def mpss(self, line, **more):
-        return run(self.program, *line.split(), **more)
+        return run(self.binary, *line.split(), **more)
 
     def start(self, environment):
         for node in self.all():
-            node.start(self.program, environment)
-        until("all nodes are ready", TIMEOUT, lambda: all(node.ask("/readyz")[0] == 200 for node in self.all()))
+            node.start(self.binary, environment)
+        until("all nodes are ready", TIMEOUT, lambda: all(node.request("/readyz")[0] == 200 for node in self.all()))
 
     def join(self):
         requests = " ".join(f"{code}/tls/{code}.request" for code in self.nodes)
         os.mkdir("post")
         run("cp", *requests.split(), "post")
         requests = " ".join(f"post/{code}.request" for code in self.nodes)
-        root = self.mpss(f"ca sign {requests} {AT_ROOT}", typed="y\n" * len(self.nodes)).split()[-1]
-        self.everywhere("join nation post/{code}.answer --root " + root)
+        root = self.mpss(f"ca sign {requests} {ROOT_OPTIONS}", stdin="y\n" * len(self.nodes)).split()[-1]
+        self.run_in_each_province("join nation post/{code}.answer --root " + root)
 
-    def everywhere(self, line):
-        """Runs a command in each province, whose nodes share their folder, and has the nodes take its effect."""
+    def run_in_each_province(self, line):
+        """Runs a command in each province, whose nodes share a directory, and reloads the nodes."""
         for code, nodes in self.nodes.items():
             self.mpss(f"{line.format(code=code)} --config {nodes[0].config}")
             for node in nodes:
                 node.reload()
 
-    def new_ca(self, folder, at_root=AT_ROOT):
-        """Another CA of 44, signed; its path without the ending."""
-        self.mpss(f"ca request --province 44 --dir {folder}")
-        self.mpss(f"ca sign {folder}/44.request --yes {at_root}")
-        return f"{folder}/44"
+    def new_ca(self, directory, root_options=ROOT_OPTIONS):
+        """Creates and signs another CA for province 44. Returns its path without the extension."""
+        self.mpss(f"ca request --province 44 --dir {directory}")
+        self.mpss(f"ca sign {directory}/44.request --yes {root_options}")
+        return f"{directory}/44"
 
     def revoke(self, ca):
         fingerprint = re.search(r"SHA-256 (\w+)", self.mpss(f"ca show {ca}.answer"))[1]
-        self.mpss(f"ca revoke 44 --since 2024-01-01T00:00:00Z --only {fingerprint} {AT_ROOT}", typed="y\n")
-        self.everywhere("ca crl import root/revoked.crl")
+        self.mpss(f"ca revoke 44 --since 2024-01-01T00:00:00Z --only {fingerprint} {ROOT_OPTIONS}", stdin="y\n")
+        self.run_in_each_province("ca crl import root/revoked.crl")
