@@ -1,4 +1,4 @@
-//! Baseline of the disk: durable writes per second, measured in the same run. Everything else is read beside it.
+//! Disk baseline: durable writes per second, measured in the same run as a reference for all other figures.
 
 use std::fs::OpenOptions;
 use std::io::Write;
@@ -12,12 +12,12 @@ use super::latency::{Latency, new_histogram, per_second};
 use super::proposer::{micros, millis};
 use crate::command_line::Failure;
 
-/// One write, in bytes.
+/// Size of one write, in bytes.
 const WRITE_BYTES: usize = 4_096;
-/// The file, written once before it is measured, so that no write makes it grow.
+/// Size of the file, in bytes. It is written once beforehand, so that no measured write extends it.
 const FILE_BYTES: usize = 16 << 20;
 
-/// Durable writes one after the other: 4 KiB `pwrite` and `fdatasync`.
+/// Figures of sequential durable writes: a 4 KiB `pwrite` followed by `fdatasync`.
 #[derive(Debug, Clone, Copy, Serialize)]
 pub(super) struct DurableWrites {
     pub(super) per_second: u64,
@@ -25,7 +25,7 @@ pub(super) struct DurableWrites {
     pub(super) latency: Latency,
 }
 
-/// Measures for `time` in `folder`.
+/// Measures for `time` with a file in `folder`.
 pub(super) fn measure(folder: &Path, time: Duration) -> Result<DurableWrites, Failure> {
     let path = folder.join("fdatasync.probe");
     let failed = |error: std::io::Error| Failure::start(format!("{}: {error}", path.display()));
@@ -45,7 +45,6 @@ pub(super) fn measure(folder: &Path, time: Duration) -> Result<DurableWrites, Fa
         at = (at + WRITE_BYTES) % FILE_BYTES;
     }
     let per_second = per_second(count, millis(begun.elapsed()));
-    // The probe is no data of anyone's.
     let _ = std::fs::remove_file(&path);
     Ok(DurableWrites { per_second, latency: Latency::of(&histogram) })
 }
@@ -55,8 +54,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn measures_and_leaves_nothing_behind() {
-        let folder = tempfile::tempdir().expect("a folder");
+    fn measurement_removes_its_file() {
+        let folder = tempfile::tempdir().expect("a directory");
         let writes = measure(folder.path(), Duration::from_millis(50)).expect("a disk that works");
         assert!(writes.per_second > 0 && writes.latency.p50_us > 0);
         assert_eq!(std::fs::read_dir(folder.path()).expect("readable").count(), 0);

@@ -1,9 +1,9 @@
-//! HTTP load generator: many connections, one purchase under way on each, the next as soon as the last is answered. A
-//! purchase that is not answered is sent again under its request id until it is; its latency runs from its first try.
-//! Every other answer is counted by name.
+//! HTTP load generator. In a closed loop each connection has one request in flight and sends the next when it gets the
+//! response. A purchase without a response is retried with the same idempotency key, and its latency runs from the
+//! first attempt. Every other response is counted by name.
 //!
-//! In an open loop purchases are due at a fixed rate, and the latency of each runs from the moment it was due: a stall then
-//! counts for everybody who would have come meanwhile.
+//! In an open loop purchases are due at a fixed rate, and each latency runs from the due time. A stall then counts
+//! against every purchase that would have arrived during it.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -18,42 +18,42 @@ use super::http1::{Connection, ID_BYTES, Manner, PurchaseRequest, orders_of};
 use super::latency::{Latency, new_histogram};
 use super::proposer::{Done, PASSWORD, micros, millis, scattered};
 
-/// Pause before a purchase is sent again.
+/// Backoff before a retry.
 const PAUSE: Duration = Duration::from_millis(5);
 /// Timeout of a single attempt.
 const TRY_MAX: Duration = Duration::from_secs(20);
-/// Deadline for all attempts of a purchase; after it the outcome is unknown.
+/// Timeout for all attempts of a purchase, after which its outcome is unknown.
 const TRIES_MAX: Duration = Duration::from_secs(60);
 
-/// Subscribers of another province, and roaming products.
+/// Subscribers of another province, and the roaming products that they buy.
 pub(super) type Visitors<'a> = (&'a [Msisdn], &'a [[u8; ID_BYTES]]);
 
 /// A purchase workload: products, buyers, connections.
 pub(super) struct Errand<'a> {
-    /// Doors; connections take turns.
+    /// Addresses of the public API, assigned to connections round-robin.
     pub(super) doors: &'a [SocketAddr],
     pub(super) connections: u32,
     /// Buyers' numbers.
     pub(super) buyers: &'a [Msisdn],
-    /// Products, taken in turn.
+    /// Products, chosen round-robin.
     pub(super) products: &'a [[u8; ID_BYTES]],
-    /// Buyers and products of every third purchase, if that is roaming.
+    /// Buyers and products of every third purchase, if that is to be a roaming purchase.
     pub(super) visitors: Option<Visitors<'a>>,
     pub(super) manner: Manner,
-    /// Purchases a second of an open loop.
+    /// Purchases per second of an open loop; `None` for a closed loop.
     pub(super) rate: Option<u64>,
     pub(super) warm_up: Duration,
     pub(super) run: Duration,
-    /// Ends early after so many purchases.
+    /// Number of purchases after which the run ends early.
     pub(super) purchases_max: u64,
-    /// The first request id; each purchase takes the next.
+    /// The first idempotency key; each purchase uses the next.
     pub(super) first_key: u64,
-    /// Is told when each acknowledged purchase was sent, and how long it took.
+    /// Called with the send time and the latency of each acknowledged purchase.
     pub(super) each: &'a dyn Fn(Instant, Duration),
 }
 
 impl<'a> Errand<'a> {
-    /// A closed loop of single purchases that has no end yet.
+    /// Returns a closed loop of single purchases that runs for an hour.
     pub(super) fn new(
         doors: &'a [SocketAddr],
         connections: u32,
@@ -76,7 +76,7 @@ impl<'a> Errand<'a> {
         }
     }
 
-    /// Buyer and product of the purchase with this key.
+    /// Returns the buyer and the product of the purchase with this key.
     fn purchase(&self, key: u64) -> (u64, &'a [u8; ID_BYTES]) {
         let (buyers, products) =
             self.visitors.filter(|_| key.is_multiple_of(3)).unwrap_or((self.buyers, self.products));
@@ -90,11 +90,11 @@ pub(super) struct Bought {
     pub(super) done: Done,
     /// Every acknowledged order.
     pub(super) orders: Vec<[u8; ID_BYTES]>,
-    /// The next request id.
+    /// The next unused idempotency key.
     pub(super) next_key: u64,
 }
 
-/// State shared by the connections; they all live on one thread.
+/// State shared by the connections, which all run on one thread.
 struct Ledger {
     next_key: u64,
     counted: u64,
@@ -109,7 +109,7 @@ impl Ledger {
     }
 }
 
-/// Buys until the time is over; returns when every purchase is answered.
+/// Runs a workload and returns when every purchase has ended.
 pub(super) async fn buy(errand: &Errand<'_>) -> Bought {
     let ledger = Rc::new(RefCell::new(Ledger {
         next_key: errand.first_key,
@@ -124,7 +124,7 @@ pub(super) async fn buy(errand: &Errand<'_>) -> Bought {
         let door = errand.doors[number as usize % errand.doors.len()];
         connection(errand, door, ledger.clone(), counts_from, ends)
     });
-    // On one thread, so that nothing is shared between cores but sockets.
+    // One thread, so that no memory is shared between cores.
     futures::future::join_all(connections).await;
     let ledger =
         Rc::try_unwrap(ledger).map_or_else(|_| unreachable!("every connection has ended"), RefCell::into_inner);
@@ -173,7 +173,7 @@ async fn connection(
     }
 }
 
-/// Sends a request of so many purchases until all are acknowledged; `None` when it is refused or given up.
+/// Retries a request until all its purchases are acknowledged. Returns `None` if it is rejected or times out.
 async fn until_answered(
     open: &mut Option<Connection>,
     door: SocketAddr,
@@ -184,7 +184,7 @@ async fn until_answered(
     loop {
         let error = match tokio::time::timeout(TRY_MAX, one_try(open, door, request, purchases)).await {
             Ok(Ok((200 | 201, orders))) if orders.len() == purchases => return Some(orders),
-            Ok(Ok((200, _))) => Some("batch_not_whole".to_owned()),
+            Ok(Ok((200, _))) => Some("batch_incomplete".to_owned()),
             Ok(Ok((status, _))) => {
                 ledger.borrow_mut().error(format!("http_{status}"));
                 if !matches!(status, 429 | 503 | 504) {
@@ -193,14 +193,14 @@ async fn until_answered(
                 None
             }
             Ok(Err(error)) => Some(format!("connection_{:?}", error.kind()).to_lowercase()),
-            Err(_) => Some("no_answer_in_time".to_owned()),
+            Err(_) => Some("attempt_timed_out".to_owned()),
         };
         if let Some(error) = error {
             *open = None;
             ledger.borrow_mut().error(error);
         }
         if Instant::now() > give_up {
-            ledger.borrow_mut().error("given_up".to_owned());
+            ledger.borrow_mut().error("timed_out".to_owned());
             return None;
         }
         tokio::time::sleep(PAUSE).await;
@@ -221,7 +221,7 @@ async fn one_try(
     Ok((answer.status, orders_of(answer.body).take(purchases).collect()))
 }
 
-/// Looks every order up, as an auditor; returns how many are not there and paid.
+/// Reads every order as an auditor and returns the number that are missing or not paid.
 pub(super) async fn missing(doors: &[SocketAddr], connections: u32, orders: &[[u8; ID_BYTES]]) -> std::io::Result<u64> {
     let share = orders.len().div_ceil(connections as usize).max(1);
     let looks = orders.chunks(share).enumerate().map(|(number, orders)| async move {
@@ -243,7 +243,7 @@ pub(super) async fn missing(doors: &[SocketAddr], connections: u32, orders: &[[u
     Ok(counts.into_iter().sum())
 }
 
-/// Bought and not taken back: no one reverses anything in the bench.
+/// Returns `true` if the order is paid. The benchmark reverses no orders.
 fn is_paid(body: &[u8]) -> bool {
     [&b"\"status\":\"paid\""[..], b"\"status\":\"delivering\"", b"\"status\":\"delivered\""]
         .iter()

@@ -1,6 +1,5 @@
-//! The leanest HTTP/1.1 client that is still correct for our own nodes: one connection, one request
-//! under way, requests that are patched instead of built. The load generator shares the machine with
-//! what it measures, so every microsecond it does not use is the platform's.
+//! A minimal HTTP/1.1 client for our own nodes: one connection, one request in flight, and requests that are patched in
+//! place instead of rebuilt. The load generator shares the machine with the nodes, so it must use little CPU.
 
 use std::io;
 use std::net::SocketAddr;
@@ -8,9 +7,9 @@ use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// Largest answer, in bytes.
+/// Maximum size of a response, in bytes.
 const ANSWER_BYTES_MAX: usize = 1 << 20;
-/// Bytes read at once.
+/// Size of one read, in bytes.
 const READ_BYTES: usize = 4_096;
 
 /// One connection.
@@ -19,7 +18,7 @@ pub(super) struct Connection {
     buffer: Vec<u8>,
 }
 
-/// An answer. The body lives in the connection until the next request.
+/// A response. Its body borrows the connection's buffer until the next request.
 pub(super) struct Answer<'a> {
     pub(super) status: u16,
     pub(super) body: &'a [u8],
@@ -32,7 +31,7 @@ impl Connection {
         Ok(Self { stream, buffer: Vec::with_capacity(READ_BYTES) })
     }
 
-    /// Sends a whole request and waits for its answer.
+    /// Sends a complete request and waits for the response.
     pub(super) async fn ask(&mut self, request: &[u8]) -> io::Result<Answer<'_>> {
         self.stream.write_all(request).await?;
         self.buffer.clear();
@@ -51,7 +50,7 @@ impl Connection {
 
     async fn read_more(&mut self) -> io::Result<()> {
         if self.buffer.len() > ANSWER_BYTES_MAX {
-            return Err(io::Error::new(io::ErrorKind::InvalidData, "the answer is too long"));
+            return Err(io::Error::new(io::ErrorKind::InvalidData, "the response is too long"));
         }
         self.buffer.reserve(READ_BYTES);
         match self.stream.read_buf(&mut self.buffer).await? {
@@ -61,17 +60,17 @@ impl Connection {
     }
 }
 
-/// Fields needed of a response's head.
+/// The required fields of a response head.
 #[derive(Debug, PartialEq, Eq)]
 struct Head {
     status: u16,
     content_length: usize,
-    /// Length of the head itself.
+    /// Length of the head, in bytes.
     bytes: usize,
 }
 
 impl Head {
-    /// `None` while the head is not complete.
+    /// Returns `None` if the head is incomplete.
     fn parse(bytes: &[u8]) -> io::Result<Option<Self>> {
         const END: &[u8] = b"\r\n\r\n";
         const LENGTH: &[u8] = b"content-length:";
@@ -92,32 +91,32 @@ fn decimal(digits: &[u8]) -> Option<usize> {
     std::str::from_utf8(digits).ok()?.parse().ok()
 }
 
-/// How purchases are asked for.
+/// The form in which purchases are requested.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Manner {
-    /// One a request, answered with the whole order.
+    /// One purchase per request; the response has the whole order.
     Single,
-    /// The same with `Prefer: return=minimal`.
+    /// Like `Single`, with `Prefer: return=minimal`.
     Minimal,
-    /// So many in one request.
+    /// This many purchases per request.
     Batch(usize),
 }
 
-/// A request whose keys, buyers and products are patched in: their places have fixed widths.
+/// A request template with fixed-width slots for keys, buyers and products.
 pub(super) struct PurchaseRequest {
     bytes: Vec<u8>,
-    /// Of each purchase, the places of its key, buyer and product.
+    /// The offsets of each purchase's key, buyer and product.
     places: Vec<[usize; 3]>,
 }
 
-/// Digits of a request id.
+/// Number of digits of an idempotency key.
 const KEY_DIGITS: usize = 16;
 const MSISDN_DIGITS: usize = 11;
-/// Length of a product's or an order's id.
+/// Length of a product or order id.
 pub(super) const ID_BYTES: usize = 27;
 
 impl PurchaseRequest {
-    /// Purchases of one piece at `host`.
+    /// Creates a template for purchases of one item at `host`.
     pub(super) fn new(host: SocketAddr, password: &str, manner: Manner) -> Self {
         let [key, msisdn, product] =
             [("#", KEY_DIGITS), ("$", MSISDN_DIGITS), ("%", ID_BYTES)].map(|(mark, bytes)| mark.repeat(bytes));
@@ -144,12 +143,13 @@ impl PurchaseRequest {
         Self { bytes: text.into_bytes(), places }
     }
 
-    /// Number of its purchases.
+    /// Returns the number of purchases in the request.
     pub(super) const fn purchases(&self) -> usize {
         self.places.len()
     }
 
-    /// The request with the keys from `first_key` on, and the buyer and product that `of` gives for each.
+    /// Returns the request with consecutive keys from `first_key`, and the buyer and product that `of` returns for
+    /// each.
     pub(super) fn patched<'a>(&mut self, first_key: u64, of: impl Fn(u64) -> (u64, &'a [u8; ID_BYTES])) -> &[u8] {
         for (key, &[key_at, msisdn_at, product_at]) in (first_key..).zip(&self.places) {
             let (msisdn, product) = of(key);
@@ -168,7 +168,7 @@ fn write_digits(place: &mut [u8], mut value: u64) {
     }
 }
 
-/// The orders named in an answer's body.
+/// Returns the order ids in a response body.
 pub(super) fn orders_of(body: &[u8]) -> impl Iterator<Item = [u8; ID_BYTES]> {
     const FIELD: &[u8] = b"\"order_id\":\"";
     let named = body.windows(FIELD.len() + ID_BYTES).filter_map(|window| window.strip_prefix(FIELD));
@@ -180,7 +180,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn heads_are_read_when_they_are_complete() {
+    fn head_is_parsed_once_complete() {
         let answer = b"HTTP/1.1 201 Created\r\nContent-Length: 5\r\nx: y\r\n\r\nhello";
         assert_eq!(Head::parse(&answer[..30]).expect("no fault yet"), None);
         let head = Head::parse(answer).expect("well formed").expect("complete");
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn a_patched_request_is_a_whole_request() {
+    fn patched_request_is_well_formed() {
         let mut request = PurchaseRequest::new("127.0.0.1:80".parse().expect("an address"), "482913", Manner::Single);
         let product = *b"G20260101120000000-44-00001";
         let text = String::from_utf8(request.patched(77, |_| (18_912_345_678, &product)).to_vec()).expect("ASCII");

@@ -3,12 +3,12 @@
 use hdrhistogram::Histogram;
 use serde::{Deserialize, Serialize};
 
-/// Longest latency that is told apart, in µs.
+/// Highest latency that a histogram resolves, in µs.
 const LATENCY_MAX_US: u64 = 60_000_000;
 
-/// A histogram of latencies in µs, exact to 0.1 %.
+/// Returns a histogram of latencies in µs with a precision of 0.1 %.
 pub(super) fn new_histogram() -> Histogram<u64> {
-    Histogram::new_with_bounds(1, LATENCY_MAX_US, 3).expect("bounds that are right")
+    Histogram::new_with_bounds(1, LATENCY_MAX_US, 3).expect("a valid range")
 }
 
 /// Latencies in µs.
@@ -31,24 +31,24 @@ impl Latency {
     }
 }
 
-/// Microseconds as ms with two places.
+/// Formats microseconds as ms with two decimals.
 pub(super) fn ms(us: u64) -> String {
     let hundredths = (us + 5) / 10;
     format!("{}.{:02}", hundredths / 100, hundredths % 100)
 }
 
-/// Rate per second of `count` events in `ms`.
+/// Returns the rate per second of `count` events in `ms`.
 pub(super) fn per_second(count: u64, ms: u64) -> u64 {
     count.saturating_mul(1_000) / ms.max(1)
 }
 
-/// `a / b` with one place.
+/// Formats `a / b` with one decimal.
 pub(super) fn ratio(a: u64, b: u64) -> String {
     let tenths = a.saturating_mul(10) / b.max(1);
     format!("{}.{}", tenths / 10, tenths % 10)
 }
 
-/// A figure that can be read: `1 234 567`.
+/// Formats a number with thousands separators: `1 234 567`.
 pub(super) fn figure(value: u64) -> String {
     let digits = value.to_string();
     let mut text = String::with_capacity(digits.len() + digits.len() / 3);
@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn figures_are_written_for_people() {
+    fn numbers_are_formatted_and_rounded() {
         assert_eq!((ms(1_234), ms(5), ms(999_996)), ("1.23".into(), "0.01".into(), "1000.00".into()));
         assert_eq!(
             (figure(0), figure(999), figure(1_000), figure(1_234_567)),
@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn quantiles_are_those_of_what_was_recorded() {
+    fn quantiles_match_recorded_values() {
         let mut histogram = new_histogram();
         (1..=1_000_u64).for_each(|us| histogram.saturating_record(us));
         let latency = Latency::of(&histogram);

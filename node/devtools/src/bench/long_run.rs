@@ -1,7 +1,8 @@
-//! Millions of purchases in one run: memory while they go on, what stays of each, and a refund of the very first.
+//! Millions of purchases in one run: memory use during the run, the lasting cost of each purchase, and refunds of the
+//! first orders.
 //!
-//! The first half is a festival: it takes the time it takes, and rows leave because there are many. In the second half business
-//! time moves on by half a day after each part, so rows leave by their age and the window of request ids passes.
+//! The first half is a burst in real time, so rows are evicted because of their number. In the second half business
+//! time advances by half a day after each part, so rows are evicted by age and request ids expire.
 
 use std::path::Path;
 
@@ -20,11 +21,11 @@ use crate::command_line::{BenchArguments, Failure, Printer};
 const PARTS: u64 = 20;
 /// Business time that passes after each part of the second half, in ms.
 const HALF_DAY_MS: i64 = 12 * 3_600_000;
-/// Purchases between which the new orders for refunds are found.
+/// Number of purchases from which the recent orders to refund are sampled.
 const NEW_PURCHASES: u64 = 50_000;
-/// Purchases under way beside the refunds, and for how long, in ms.
+/// Number of purchases in flight during the refunds, and the duration of that load in ms.
 const BESIDE: (usize, u64) = (64, 20_000);
-/// What a large province has to carry: purchases a day.
+/// Purchases per day of a large province.
 const DAY: u64 = 23_000_000;
 
 /// One part of the run.
@@ -42,15 +43,15 @@ struct Part {
 #[derive(Debug, Serialize)]
 pub(super) struct LongRun {
     parts: Vec<Part>,
-    /// Of old orders and of new ones: in a quiet province, then beside purchases.
+    /// Refund latencies of old and of recent orders: in an idle province, then under load.
     refunds: [[Latency; 2]; 2],
     disk_bytes_per_purchase: u64,
-    /// Of a replica fresh from its snapshot, above what it had with its accounts alone.
+    /// Memory of a replica restarted from its snapshot, beyond that with only its accounts, per request id.
     resident_bytes_per_request_id: u64,
     start_ms: u64,
 }
 
-/// Measures in a province of its own.
+/// Runs the measurement in a new province.
 pub(super) async fn measure(
     arguments: &BenchArguments,
     folder: &Path,
@@ -67,14 +68,14 @@ pub(super) async fn measure(
     let (_, resident_before, _) = fresh_start(&province, restarted).await?;
     let ids_before = rows(&province).await?.cold_requests;
     let bench = Bench { arguments, province: &province, visitors: None };
-    // A process that starts again has the machine's time.
+    // A restarted node is back at the system time.
     catch_up_clocks(&province).await?;
 
     let data = folder.join(province.nodes[0].name());
     let on_disk = || bytes_below(&data).map_err(|error| Failure::check(format!("{}: {error}", data.display())));
     let (mut proof, mut parts, mut first, disk_before) = (Acknowledged::default(), Vec::new(), Vec::new(), on_disk()?);
     let usual = Purchases::counted(&shop, arguments.accounts.into(), arguments.purchases.div_ceil(PARTS));
-    printer.line("   purchases  day  a second  leader µs  resident MiB  orders in memory  cold request ids");
+    printer.line("   purchases  day    rate/s  leader µs  resident MiB  orders in memory  cold request ids");
     for part in 1..=PARTS {
         let before = Usage::now(&province);
         let done: Done = ask_leader(&province, "/bench/purchases", &Purchases { run: part, ..usual.clone() }).await?;
@@ -94,7 +95,7 @@ pub(super) async fn measure(
             ratio(leader_ns, 1_000)
         ));
         for (name, count) in &done.errors {
-            printer.line(format!("    {} were answered {name}", figure(*count)));
+            printer.line(format!("    {} failed with {name}", figure(*count)));
         }
         days += u64::from(part >= PARTS / 2);
         proof.bought(&done, Vec::new());
@@ -112,13 +113,13 @@ pub(super) async fn measure(
     let (_, resident, start_ms) = fresh_start(&province, restarted).await?;
     let resident_bytes_per_request_id = resident.saturating_sub(resident_before) / ids.max(1);
     printer.line(format!(
-        "  fresh from its snapshot a replica has {} MiB, {} with its accounts alone; it starts in {} ms",
+        "  restarted from its snapshot, a replica uses {} MiB ({} with only its accounts); it starts in {} ms",
         figure(resident >> 20),
         figure(resident_before >> 20),
         figure(start_ms)
     ));
     printer.line(format!(
-        "  of a purchase that is over stay {resident_bytes_per_request_id} bytes in memory while its request id is remembered, \
+        "  a completed purchase keeps {resident_bytes_per_request_id} bytes in memory until its request id expires, \
          and {} on disk: {} GB a year at {} a day",
         figure(disk_bytes_per_purchase),
         figure(disk_bytes_per_purchase * DAY * 365 / 1_000_000_000),
@@ -127,7 +128,7 @@ pub(super) async fn measure(
     Ok(LongRun { parts, refunds, disk_bytes_per_purchase, resident_bytes_per_request_id, start_ms })
 }
 
-/// Refunds the very `first` orders and new ones in turn: half of them in a quiet province, half beside purchases.
+/// Refunds the `first` orders and recent ones alternately: half in an idle province, half under load.
 async fn refund(
     bench: &Bench<'_>,
     usual: &Purchases,
@@ -144,7 +145,7 @@ async fn refund(
     let (_, busy): (Done, Result<[Latency; 2], String>) =
         tokio::try_join!(bench.ask_leader("/bench/purchases", &beside), bench.ask_leader("/bench/refunds", &later))?;
     let both = [quiet.map_err(Failure::check)?, busy.map_err(Failure::check)?];
-    for (name, [old, new]) in ["in a quiet province", "beside purchases"].into_iter().zip(both) {
+    for (name, [old, new]) in ["in an idle province", "under load"].into_iter().zip(both) {
         printer.line(format!(
             "  {half} refunds of the first orders, {name}: p50 {} ms, p99 {} ms; of new ones {} and {} ms: {} × their p99",
             ms(old.p50_us),
@@ -157,13 +158,13 @@ async fn refund(
     Ok(both)
 }
 
-/// Comes to rest, lets half a day pass, and waits until what is over has left memory.
+/// Waits until the province is idle, advances its clocks by half a day, and waits until completed rows are evicted.
 async fn pass_half_a_day(bench: &Bench<'_>) -> Result<(), Failure> {
     bench.rest().await?;
     for node in &bench.province.nodes {
         move_clock(bench.province, &bench_url(node), HALF_DAY_MS).await?;
     }
-    bench.until("rows stay in memory", |rows| rows.orders + rows.requests == 0).await?;
+    bench.until("rows are not evicted", |rows| rows.orders + rows.requests == 0).await?;
     bench.rest().await.map(drop)
 }
 

@@ -1,5 +1,5 @@
-//! What many accounts cost a purchase: the leader's processor time beside that of a province with few, and latency while a
-//! snapshot of all of them is written.
+//! The effect of many accounts on a purchase: the leader's CPU time compared with a province with few accounts, and the
+//! latency while a snapshot is written.
 
 use std::cell::{Cell, RefCell};
 use std::path::Path;
@@ -19,24 +19,24 @@ use super::{Bench, OPEN_LOOP_CONNECTIONS, shop};
 use crate::command_line::{BenchArguments, Failure, Printer};
 
 const FEW_ACCOUNTS: u64 = 10_000;
-/// Each figure is the median of so many comparisons: a machine that stalls once must not decide it.
+/// Each figure is the median of this many comparisons, so that one stall does not decide it.
 const ROUNDS: u64 = 7;
 const SNAPSHOTS: u64 = 3;
-/// More request ids than are used beside one snapshot.
+/// Exceeds the number of request ids used during one snapshot.
 const KEYS_PER_SNAPSHOT: u64 = 1_000_000_000;
-/// The time before the snapshot that it is compared with.
+/// Duration of the baseline before a snapshot.
 const BEFORE: Duration = Duration::from_secs(10);
 
 /// Figures of a province with many accounts.
 #[derive(Debug, Clone, Copy, Default, Serialize)]
 pub(super) struct ManyAccounts {
-    /// The leader's processor time for a purchase, in percent of that with few accounts: at the door, at the proposer.
+    /// The leader's CPU time per purchase, in percent of that with few accounts: over HTTP and at the proposer.
     cost_percent: [u64; 2],
-    /// Of an open loop at half of the peak: before a snapshot, and while it is written.
+    /// Latency of an open loop at half the peak rate: before a snapshot and during it.
     latency: [Latency; 2],
 }
 
-/// Measures `province`, which has `accounts`, in turn with a new one.
+/// Measures `province`, which has `accounts` accounts, alternately with a new, small one.
 pub(super) async fn measure(
     arguments: &BenchArguments,
     (province, accounts): (&Province, u64),
@@ -50,7 +50,7 @@ pub(super) async fn measure(
     let (mut key, mut proof, mut rounds, mut rates) = (1, Acknowledged::default(), Vec::new(), Vec::new());
     for round in 0..ROUNDS {
         let mut costs = [[0; 2]; 2];
-        // Each goes first in turn, so that a machine that gets slower favours neither.
+        // Alternate the order, so that a machine that slows down favours neither side.
         for side in [round % 2, 1 - round % 2].map(|side| side as usize) {
             let (bench, shop, buyers) = ([&many, &few][side], &shops[side], &buyers[side]);
             bench.rest().await?;
@@ -59,7 +59,7 @@ pub(super) async fn measure(
             let [at_door, at_proposer] = [door.leader_ns, proposer.leader_ns].map(|ns| ratio(ns, 1_000));
             let accounts = figure(buyers.len() as u64);
             printer.line(format!(
-                "  {accounts} accounts: {at_door} µs of the leader at the door, {at_proposer} at the proposer"
+                "  {accounts} accounts: {at_door} µs of leader CPU over HTTP, {at_proposer} at the proposer"
             ));
             (costs[0][side], costs[1][side]) = (door.leader_ns, proposer.leader_ns);
             rates.push(door.sustained_per_second);
@@ -69,7 +69,7 @@ pub(super) async fn measure(
     let cost_percent = [0, 1].map(|place| median(&mut rounds, |round| round[place])[place]);
     let [door, proposer] = cost_percent;
     printer
-        .line(format!("  with many a purchase takes {door} % of the time at the door, {proposer} % at the proposer"));
+        .line(format!("  with many accounts a purchase takes {door} % of the time over HTTP, {proposer} % at the proposer"));
     drop(small);
     let many = Bench { arguments, province, visitors: None };
     let (rate, mut latencies) = (median(&mut rates, |rate| *rate) / 2, Vec::new());
@@ -86,7 +86,7 @@ fn median<T: Copy>(all: &mut [T], key: impl Fn(&T) -> u64) -> T {
     *all.select_nth_unstable_by_key(all.len() / 2, key).1
 }
 
-/// Buys at a fixed `rate` from request id `first_key` on, until the leader has written a snapshot.
+/// Buys at a fixed `rate`, with request ids from `first_key`, until the leader has written a snapshot.
 async fn beside_a_snapshot(
     bench: &Bench<'_>,
     shop: &Shop,
@@ -120,7 +120,7 @@ async fn beside_a_snapshot(
     let took = figure(begun.get().map_or(0, |begun| millis(begun.elapsed())));
     let [before, beside] = [0, 1].map(|window| Latency::of(&windows[window].borrow()));
     printer.line(format!(
-        "  at {} a second: p99 {} ms, and {} ms in the {took} ms of a snapshot: {} ×",
+        "  at {} per second: p99 {} ms, and {} ms in the {took} ms of a snapshot: {} ×",
         figure(rate),
         ms(before.p99_us),
         ms(beside.p99_us),

@@ -1,5 +1,5 @@
-//! Midnight under load (accounting 8.5): business time is set so that the day is cut while purchases are made at the HTTP
-//! door, and the second of the cut is compared with the ten before.
+//! Midnight under load (accounting 8.5). Business time is set so that the day cut falls into a run of purchases over
+//! HTTP, and the second around the cut is compared with the ten seconds before.
 
 use std::cell::RefCell;
 use std::path::Path;
@@ -19,31 +19,31 @@ use super::{Bench, PRICE, read, rows, shop, wait_for_eviction_policy};
 use crate::command_line::{BenchArguments, Failure, Printer};
 use crate::launcher::clocks::ahead_ms;
 
-/// The time that the second of the cut is compared with.
+/// Duration of the baseline before the cut.
 const BEFORE: Duration = Duration::from_secs(10);
-/// The second of the cut reaches so far to either side of midnight: what was sent just before it waits for the cut too.
+/// The measured window extends this far on both sides of midnight, because earlier requests also wait for the cut.
 const HALF: Duration = Duration::from_millis(500);
-/// The load goes on for so long after that second.
+/// Duration of the load after that window.
 const AFTER: Duration = Duration::from_secs(2);
-/// Accounts are opened so long before midnight, so that it can not come while they are.
+/// Time before midnight at which accounts are opened; long enough for all of them.
 const PREPARATION: Duration = Duration::from_secs(3_600);
 
-/// Figures of the cut.
+/// Figures of the day cut.
 #[derive(Debug, Serialize)]
 pub(super) struct Midnight {
     /// The day that was cut.
     day: String,
-    /// Of purchases sent in the ten seconds before the second of the cut.
+    /// Latency of the purchases sent during the baseline.
     before: Latency,
-    /// Of purchases sent in that second.
+    /// Latency of the purchases sent in the second around the cut.
     cut: Latency,
-    /// The p99 of the cut, in percent of that before.
+    /// The p99 around the cut, in percent of the baseline's.
     p99_percent: u64,
-    /// Answers of the whole run that were no acknowledgement.
+    /// Number of unsuccessful responses in the whole run.
     refused: u64,
 }
 
-/// Measures in a province of its own.
+/// Runs the measurement in a new province.
 pub(super) async fn measure(
     arguments: &BenchArguments,
     folder: &Path,
@@ -90,7 +90,7 @@ pub(super) async fn measure(
     Ok(Midnight { day: day.to_string(), before, cut, p99_percent, refused })
 }
 
-/// Sets every node's business time so that `midnight` comes in `left`; returns that moment.
+/// Sets every node's business time to `left` before `midnight`, and returns the instant at which midnight comes.
 pub(super) async fn set_clocks(province: &Province, midnight: LogTime, left: Duration) -> Result<Instant, Failure> {
     let comes = Instant::now() + left;
     let asked_ms = ahead_ms(LogTime(midnight.0 - millis(left)), &TokioClock::new());

@@ -1,13 +1,13 @@
-//! `mpss bench`: purchases per second of one province, durable, three replicas in three processes,
-//! beside the disk's own durable write rate in the same run.
+//! `mpss bench`: durable purchases per second of one province with three replica processes, next to the disk's durable
+//! write rate in the same run.
 //!
 //! ```text
-//!  this process ── load ──▶ HTTP door ─┐
-//!                           proposer ──┴─▶ node 1 ◀─▶ node 2 ◀─▶ node 3      simulators: SPs, SMS centre
+//!  this process ── load ──▶ HTTP API ──┐
+//!                           proposer ──┴─▶ node 1 ◀─▶ node 2 ◀─▶ node 3      simulators: SPs, SMSC
 //! ```
 //!
-//! Whatever is not acknowledged at once is counted and shown. Afterwards every acknowledged order is
-//! looked up, and the books must hold exactly what was acknowledged, to the fen.
+//! Every request that is not acknowledged at once is counted and reported. Afterwards every acknowledged order is read,
+//! and the ledger must match the acknowledged purchases to the fen.
 
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -45,21 +45,21 @@ use report::{Aftermath, Measured, Report};
 use shop::{PRICE, Shop};
 use usage::Usage;
 
-/// Opening balance of each account, in fen: enough for every purchase of the bench.
+/// Opening balance of each account, in fen; enough for all purchases of the benchmark.
 const BALANCE: i64 = 500_000;
 /// Duration of the disk measurement.
 const DISK_TIME: Duration = Duration::from_secs(3);
-/// Purchases in one request at the door for batches, and requests under way there.
+/// Number of purchases per batch request, and number of batch requests in flight.
 const BATCHES: (usize, u32) = (256, 4);
-/// An open loop has so many times the connections of a closed one, so that it hardly ever waits for one.
+/// An open loop has this many times the connections of a closed loop, so that it rarely waits for one.
 const OPEN_LOOP_CONNECTIONS: u32 = 4;
 /// Timeout for the outbox to drain between two measurements.
 const REST_MAX: Duration = Duration::from_secs(300);
 
-/// Carries out `mpss bench`.
+/// Runs `mpss bench`.
 pub(crate) fn run(arguments: &BenchArguments, printer: &mut Printer) -> Result<(), Failure> {
     let mut folder = DataDir::open(arguments.data_dir.as_deref(), "bench")?;
-    // One thread: the load must not take more of the machine than it needs.
+    // One thread, to leave as much CPU as possible to the nodes.
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
@@ -86,7 +86,7 @@ async fn bench(arguments: &BenchArguments, folder: &std::path::Path, printer: &m
 
     let mut proof = proof::Acknowledged::default();
     bench.rest().await?;
-    printer.heading(format!("HTTP door: {} connections, one purchase per request", arguments.connections));
+    printer.heading(format!("HTTP API: {} connections, one purchase per request", arguments.connections));
     let mut key = 1;
     for (name, shop) in [("many SPs", &many), ("one hot SP", &hot), ("many SPs, again", &many)] {
         let measured = bench.at_the_door(name, (Manner::Single, None), shop, &loaded, &mut key, &mut proof).await?;
@@ -94,8 +94,8 @@ async fn bench(arguments: &BenchArguments, folder: &std::path::Path, printer: &m
     }
     report.compare_hot(printer);
 
-    printer.heading("HTTP door, in other ways");
-    let (open, short, batches) = ("open loop at half", "minimal answers", format!("batches of {}", BATCHES.0));
+    printer.heading("HTTP API, other request forms");
+    let (open, short, batches) = ("open loop at half", "minimal responses", format!("batches of {}", BATCHES.0));
     let ways = [
         (open, Manner::Single, Some(report.half_of_peak())),
         (short, Manner::Minimal, None),
@@ -105,11 +105,11 @@ async fn bench(arguments: &BenchArguments, folder: &std::path::Path, printer: &m
         report.add(bench.at_the_door(name, (manner, rate), &many, &loaded, &mut key, &mut proof).await?, printer);
     }
 
-    printer.heading(format!("Proposer: {} commands under way inside the leader", arguments.in_flight));
+    printer.heading(format!("Proposer: {} commands in flight inside the leader", arguments.in_flight));
     let measured = bench.at_the_proposer(&many, loaded.len() as u64, 1, &mut proof).await?;
     report.add(measured, printer);
 
-    printer.heading("Proof");
+    printer.heading("Reconciliation");
     let proved = proof.check(&province, arguments.connections, &[&hot, &many], PRICE, printer).await;
     report.proof_failed(proved.as_ref().err().map(|failure| failure.what.clone()));
     drop(province);
@@ -120,7 +120,7 @@ async fn bench(arguments: &BenchArguments, folder: &std::path::Path, printer: &m
             Err(why) => printer.line(format!("  not measured: {why}")),
         }
     }
-    printer.heading("All of it");
+    printer.heading("Summary");
     report.print_table(printer);
     if arguments.tls_rounds > 0 {
         report.tls_rate_percent = Some(tls_cost::measure(arguments, folder, printer).await?);
@@ -149,7 +149,7 @@ struct Bench<'a> {
 }
 
 impl Bench<'_> {
-    /// Opens the accounts that buy; returns their numbers.
+    /// Opens and funds the buyers' accounts, and returns their numbers.
     async fn load(&self, printer: &mut Printer) -> Result<Vec<Msisdn>, Failure> {
         self.load_only(self.arguments.accounts.into(), printer).await
     }
@@ -164,11 +164,11 @@ impl Bench<'_> {
             )));
         }
         let rate = latency::per_second(done.counted, done.counted_ms);
-        printer.line(format!("  {} accounts opened and filled, {} a second", figure(accounts), figure(rate)));
+        printer.line(format!("  {} accounts opened and funded, {} per second", figure(accounts), figure(rate)));
         Ok(self.buyers(accounts))
     }
 
-    /// The numbers of the first so many accounts.
+    /// Returns the numbers of the first `accounts` accounts.
     fn buyers(&self, accounts: u64) -> Vec<Msisdn> {
         let province = self.province.nodes[0].province_id();
         let plan = national_plan();
@@ -176,7 +176,7 @@ impl Bench<'_> {
         (0..accounts).filter_map(|position| numbers.at(position)).collect()
     }
 
-    /// In this manner, and at this rate when the loop is open.
+    /// Measures purchases over HTTP in this form; in an open loop if there is a rate.
     async fn at_the_door(
         &self,
         name: &str,
@@ -203,7 +203,7 @@ impl Bench<'_> {
         };
         let before = Usage::now(self.province);
         let bought = door::buy(&errand).await;
-        let measured = self.to_its_end(format!("HTTP door, {name}"), bought.done.clone(), before).await;
+        let measured = self.to_its_end(format!("HTTP API, {name}"), bought.done.clone(), before).await;
         *key = bought.next_key;
         proof.bought(&bought.done, bought.orders);
         measured
@@ -232,7 +232,7 @@ impl Bench<'_> {
         self.to_its_end("proposer".to_owned(), done, before).await
     }
 
-    /// A measurement ends when all that its purchases have left to do is done.
+    /// Ends a measurement once all effects of its purchases are complete.
     async fn to_its_end(&self, name: String, done: Done, before: Usage) -> Result<Measured, Failure> {
         let outbox_waiting = self.rest().await?;
         let all_ms = proposer::millis(before.elapsed());
@@ -249,14 +249,14 @@ impl Bench<'_> {
         Ok(doors)
     }
 
-    /// Waits until the outbox is empty and all CDR files are rendered; gives the number of effects that were waiting.
+    /// Waits until the outbox is empty and all CDR files are rendered. Returns the number of effects that were pending.
     async fn rest(&self) -> Result<u64, Failure> {
         let waiting = rows(self.province).await?.effects;
-        self.until("the province does not come to rest", |left| left.effects + left.cdr_files == 0).await?;
+        self.until("the province does not become idle", |left| left.effects + left.cdr_files == 0).await?;
         Ok(waiting)
     }
 
-    /// Waits until the leader's rows are as `wanted`.
+    /// Waits until the leader's row counts satisfy `wanted`.
     async fn until(&self, otherwise: &str, wanted: impl Fn(&proposer::Rows) -> bool) -> Result<(), Failure> {
         let begun = Instant::now();
         loop {
@@ -277,7 +277,7 @@ impl Bench<'_> {
     }
 }
 
-/// Size of the leader's state, in rows.
+/// Returns the row counts of the leader's state.
 async fn rows(province: &Province) -> Result<proposer::Rows, Failure> {
     let leader = province.leader().await?;
     let answer = province.caller.get(&[bench_url(leader)], "/bench/state").await?;

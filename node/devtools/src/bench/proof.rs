@@ -1,5 +1,5 @@
-//! Reconciliation after the benchmark: every acknowledged purchase is there, and the books hold exactly what was
-//! acknowledged. More would be a purchase made twice, less one that was lost.
+//! Reconciliation after the benchmark: every acknowledged purchase exists, and the ledger holds exactly the
+//! acknowledged amount. More would mean a duplicate purchase, less a lost one.
 
 use std::collections::BTreeSet;
 
@@ -14,11 +14,11 @@ use super::shop::Shop;
 use crate::command_line::{Failure, Paint, Printer};
 use crate::launcher::{Books, Ledgers};
 
-/// Acknowledged purchases and money, to be compared with the books.
+/// The acknowledged purchases, to be compared with the ledger.
 #[derive(Default)]
 pub(super) struct Acknowledged {
     purchases: u64,
-    /// Given up without an answer: each may have been made or not.
+    /// Number of purchases that timed out, each of which may have been applied.
     unknown: u64,
     orders: Vec<[u8; ID_BYTES]>,
 }
@@ -27,12 +27,12 @@ impl Acknowledged {
     /// Adds one measurement.
     pub(super) fn bought(&mut self, done: &Done, orders: Vec<[u8; ID_BYTES]>) {
         self.purchases += done.acknowledged;
-        self.unknown += done.errors.get("given_up").copied().unwrap_or(0);
-        self.unknown += done.errors.get("no_answer").copied().unwrap_or(0);
+        self.unknown += done.errors.get("timed_out").copied().unwrap_or(0);
+        self.unknown += done.errors.get("no_response").copied().unwrap_or(0);
         self.orders.extend(orders);
     }
 
-    /// Looks everything up and compares.
+    /// Reads all orders and the trial balance, and compares them with the acknowledged purchases.
     pub(super) async fn check(
         &self,
         province: &Province,
@@ -50,11 +50,11 @@ impl Acknowledged {
         let missing = door::missing(&doors, connections, &self.orders).await;
         match missing {
             Ok(0) => printer.line(format!(
-                "  {} orders acknowledged at the door were looked up: all there",
+                "  {} orders acknowledged over HTTP were read: none is missing",
                 figure(self.orders.len() as u64)
             )),
             Ok(missing) => {
-                wrong.push(format!("{missing} of {} acknowledged orders are not there and paid", self.orders.len()))
+                wrong.push(format!("{missing} of {} acknowledged orders are missing or not paid", self.orders.len()))
             }
             Err(error) => wrong.push(format!("orders could not be looked up: {error}")),
         }
@@ -83,7 +83,7 @@ impl Acknowledged {
         let most = least + i128::from(self.unknown) * i128::from(price);
         (owed < least || owed > most).then(|| {
             let (owed, least, most) = (yuan(owed), yuan(least), yuan(most));
-            format!("SPs are owed {owed}, and must be owed {least} (with what is unknown at most {most})")
+            format!("SPs are owed {owed}; expected {least}, or up to {most} with unknown outcomes")
         })
     }
 }
@@ -93,7 +93,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_purchase_lost_or_made_twice_is_found() {
+    fn lost_or_duplicate_purchase_is_detected() {
         let shop = Shop { products: Vec::new(), sps: vec!["S1".into()] };
         let books = |credit: i128| Books {
             lines: [("sp_payable:S1".to_owned(), (0, credit)), ("sp_payable:S2".to_owned(), (0, 900))].into(),

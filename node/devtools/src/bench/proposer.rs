@@ -1,6 +1,5 @@
-//! The measuring endpoint inside a node: loads accounts and makes purchases in the node's own
-//! process, so that the log is measured without a door in front of it. Only `mpss bench` opens it,
-//! and only on loopback.
+//! The benchmark endpoint inside a node. It opens accounts and proposes purchases in the node's own process, which
+//! measures the log without the HTTP layer. Only `mpss bench` opens it, and only on loopback.
 
 use std::collections::BTreeMap;
 use std::net::TcpListener;
@@ -32,21 +31,21 @@ use super::latency::{Latency, new_histogram};
 use super::shop::Shop;
 use crate::command_line::Failure;
 
-/// Everybody's payment password in the bench.
+/// The payment password of every account.
 pub(super) const PASSWORD: &str = "482913";
-/// Pause before a command is proposed again.
+/// Backoff before a command is proposed again.
 const PAUSE: Duration = Duration::from_millis(2);
-/// Effects that may wait in a paced run.
+/// Maximum number of pending effects in a paced run.
 const OUTBOX_MAX: usize = 50_000;
-/// Orders that a run names, and how many purchases lie between two of them.
+/// Number of order ids that a run returns, and the number of purchases between two of them.
 const NAMED: (u64, u64) = (1_000, 47);
-/// Tries of one command.
+/// Maximum number of attempts per command.
 const TRIES_MAX: u32 = 2_000;
 
-/// Opens the endpoint and returns its address.
+/// Opens the endpoint.
 ///
 /// # Errors
-/// When no loopback port is free.
+/// Fails if its port is in use.
 pub(crate) fn listen(context: Context, clock: Arc<MovableClock>) -> Result<(), Failure> {
     let failed = |error: std::io::Error| Failure::start(format!("cannot open the benchmark endpoint: {error}"));
     // Development mode leaves the port of the metrics listener unused.
@@ -65,47 +64,47 @@ pub(crate) fn listen(context: Context, clock: Arc<MovableClock>) -> Result<(), F
             }),
         )
         .with_state(context);
-    // Ends with the process: the sender is forgotten, so the word to stop never comes.
+    // The sender is leaked, so the endpoint runs until the process exits.
     let (sender, shutdown) = tokio::sync::watch::channel(false);
     std::mem::forget(sender);
     tokio::spawn(mpss_simulators::serve(listener, router, shutdown));
     Ok(())
 }
 
-/// Accounts to be opened and filled.
+/// A request to open and fund accounts.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(super) struct Load {
     /// Number of accounts.
     pub(super) accounts: u64,
     /// Opening balance of each, in fen.
     pub(super) balance: i64,
-    /// Commands under way.
+    /// Number of commands in flight.
     pub(super) in_flight: usize,
 }
 
-/// Purchases to be made.
+/// A request to make purchases.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Purchases {
-    /// Products, taken in turn.
+    /// Products, chosen round-robin.
     pub(super) products: Vec<String>,
-    /// Accounts that buy, taking turns.
+    /// Number of accounts that buy.
     pub(super) accounts: u64,
-    /// Commands under way.
+    /// Number of commands in flight.
     pub(super) in_flight: usize,
-    /// Not counted at the beginning, in ms.
+    /// Duration of the warm-up, which is not measured, in ms.
     pub(super) warm_up_ms: u64,
-    /// Counted, in ms.
+    /// Duration of the measurement, in ms.
     pub(super) run_ms: u64,
-    /// Ends after so many purchases, however long that takes; 0 ends after `run_ms`.
+    /// Number of purchases to make; 0 to run for `run_ms` instead.
     pub(super) count: u64,
-    /// Waits while the outbox is far behind.
+    /// Whether to wait while the outbox has a large backlog.
     pub(super) is_paced: bool,
-    /// Makes request ids of different runs different.
+    /// Distinguishes the request ids of different runs.
     pub(super) run: u64,
 }
 
 impl Purchases {
-    /// So many, as fast as the outbox follows.
+    /// Returns a run of `count` purchases, paced by the outbox.
     pub(super) fn counted(shop: &Shop, accounts: u64, count: u64) -> Self {
         Self {
             products: shop.ids(),
@@ -120,7 +119,7 @@ impl Purchases {
     }
 }
 
-/// Orders of which a fen is refunded, one after the other and in turn.
+/// Orders to refund one fen of, sequentially and alternating between old and new.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Refunds {
     pub(super) old: Vec<String>,
@@ -130,17 +129,17 @@ pub(super) struct Refunds {
 /// Result of a proposer run.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(super) struct Done {
-    /// Acknowledged, warm-up included.
+    /// Number of acknowledged purchases, including the warm-up.
     pub(super) acknowledged: u64,
-    /// Acknowledged in the time that counts.
+    /// Number of purchases acknowledged during the measurement.
     pub(super) counted: u64,
-    /// That time, in ms.
+    /// Duration of the measurement, in ms.
     pub(super) counted_ms: u64,
-    /// Latency of the purchases counted.
+    /// Latency of the measured purchases.
     pub(super) latency: Latency,
-    /// Everything else that was answered, by name.
+    /// Number of all other results, by name.
     pub(super) errors: BTreeMap<String, u64>,
-    /// Some of the first orders of a run at the proposer, far enough apart to leave memory in different blocks.
+    /// A sample of the first orders of a proposer run, far enough apart to be evicted in different blocks.
     pub(super) orders: Vec<String>,
 }
 
@@ -151,11 +150,11 @@ pub(super) struct Rows {
     pub(super) orders: u64,
     pub(super) payments: u64,
     pub(super) effects: u64,
-    /// Request ids whose answer is going to leave memory, and those whose answer has.
+    /// Number of request ids whose response is still in memory.
     pub(super) requests: u64,
     pub(super) cold_requests: u64,
     pub(super) has_cold_policy: bool,
-    /// CDR files that have ended and are not rendered yet.
+    /// Number of closed CDR files that are not rendered yet.
     pub(super) cdr_files: u64,
     pub(super) index: u64,
     /// Log time, in ms since 1970.
@@ -188,14 +187,14 @@ impl Run {
         *self.errors.lock().entry(name.to_owned()).or_default() += 1;
     }
 
-    /// Waits while the outbox is far behind: in a long run it would grow without end.
+    /// Waits while the outbox has a large backlog, which would otherwise grow without limit in a long run.
     async fn keep_pace(&self) {
         while self.context.replica.read(|state| state.row_counts().effects) > OUTBOX_MAX {
             tokio::time::sleep(10 * PAUSE).await;
         }
     }
 
-    /// Proposes until there is an answer; the request id makes that one purchase.
+    /// Proposes `command` until there is a reply. Its request id makes the retries idempotent.
     async fn propose(&self, command: &Command) -> Option<Reply> {
         for _ in 0..TRIES_MAX {
             let error = match self.context.replica.propose(command.clone()).await {
@@ -270,7 +269,7 @@ async fn open(run: &Run, msisdn: Msisdn, turn: u64, balance: i64) {
     let account = match run.propose(&command).await.map(|reply| reply.outcome) {
         Some(Outcome::Account(view)) => view.account.id,
         Some(Outcome::Refused(refusal)) => return run.error(refusal.code()),
-        _ => return run.error("no_answer"),
+        _ => return run.error("no_response"),
     };
     let verb = Verb::TopUpCash(command::TopUpCash { account, amount: Money::fen(balance) });
     match run.propose(&Command::new(Some(request(TOP_UP_RUN, turn)), verb)).await.map(|reply| reply.outcome) {
@@ -278,17 +277,18 @@ async fn open(run: &Run, msisdn: Msisdn, turn: u64, balance: i64) {
             run.acknowledged.fetch_add(1, Ordering::Relaxed);
         }
         Some(Outcome::Refused(refusal)) => run.error(refusal.code()),
-        _ => run.error("no_answer"),
+        _ => run.error("no_response"),
     }
 }
 
-/// Runs that are no purchases; those count from 0.
+/// Run numbers of commands other than purchases. Purchase runs count from 0.
 const LOAD_RUN: u64 = u64::MAX;
 const TOP_UP_RUN: u64 = u64::MAX - 1;
 const REFUND_RUN: u64 = u64::MAX - 2;
 
 fn request(run: u64, turn: u64) -> Request {
-    // In no order, as the digests of callers' keys are: the tables of request ids are then as dear as in use.
+    // Unordered, like the digests of real idempotency keys, so that the request id tables cost as much as in
+    // production.
     let mix = |bits: u64| (bits ^ (bits >> 31)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     let high = mix(mix(mix(run).wrapping_add(turn)));
     Request { key: (u128::from(high) << 64) | u128::from(turn), content: turn }
@@ -338,7 +338,7 @@ async fn purchases(State(context): State<Context>, Json(ask): Json<Purchases>) -
                         }
                     }
                     Some(Outcome::Refused(refusal)) => run.error(refusal.code()),
-                    _ => run.error("no_answer"),
+                    _ => run.error("no_response"),
                 }
             }
         });
@@ -360,20 +360,20 @@ fn purchase(context: &Context, msisdn: Msisdn, product: ProductId, epoch: u64, r
             quantity: 1,
             account: AccountSelector::Kind(AccountKind::StoredValue),
             channel: Channel::App,
-            // Every account of the bench has its first password.
+            // No account of the benchmark has changed its password.
             verdict: Some(PasswordVerdict { verifier_version: 1, matches: true }),
             kind: command::PurchaseKind::Plain,
         }),
     )
 }
 
-/// The latencies of the old orders' refunds and of the new ones'.
+/// Refunds the orders and returns the latencies for the old and for the new ones.
 async fn refunds(State(context): State<Context>, Json(ask): Json<Refunds>) -> Json<Result<[Latency; 2], String>> {
     let mut latencies = [new_histogram(), new_histogram()];
     for (side, id) in ask.old.iter().zip(&ask.new).flat_map(|(old, new)| [(0, old), (1, new)]) {
-        let Ok(order) = id.parse::<OrderId>() else { return Json(Err(format!("{id} is no order"))) };
+        let Ok(order) = id.parse::<OrderId>() else { return Json(Err(format!("{id} is not an order id"))) };
         if context.replica.read(|state| state.may_be_cold(order.into())) != (side == 0) {
-            return Json(Err(format!("{id} is not where an order of its age should be")));
+            return Json(Err(format!("{id} is in memory although it is old, or evicted although it is new")));
         }
         let verb = Verb::RefundOrder(command::RefundOrder { order, amount: Money::fen(1), note: String::new() });
         let sent = Instant::now();
@@ -415,7 +415,7 @@ fn numbers_of(context: &Context) -> Subscribers {
     subscribers_of(&plan, context.province)
 }
 
-/// Spreads neighbours far apart, always in the same way, so that no account is hot.
+/// Maps consecutive numbers to distant ones, deterministically, so that no account is hot.
 pub(super) const fn scattered(turn: u64) -> u64 {
     turn.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 16
 }

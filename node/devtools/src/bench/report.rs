@@ -1,4 +1,4 @@
-//! The figures, for people as a table and for programs as JSON.
+//! The benchmark report, as a table and as JSON.
 
 use std::path::Path;
 
@@ -14,7 +14,7 @@ use super::scale::Scale;
 use super::usage::{Used, processor};
 use crate::command_line::{Align, Failure, Paint, Printer, Table};
 
-/// A hot SP may cost at most this much of the rate with many, in percent.
+/// Maximum throughput loss with one hot SP compared with many SPs, in percent.
 const HOT_COST_MAX_PERCENT: u64 = 10;
 
 /// One measurement.
@@ -22,25 +22,26 @@ const HOT_COST_MAX_PERCENT: u64 = 10;
 pub(super) struct Measured {
     name: String,
     pub(super) purchases_per_second: u64,
-    /// All purchases, warm-up included, by the time until their texts, notices and CDR files were done too.
+    /// Rate of all purchases, including the warm-up, over the time until their SMS, webhooks and CDR files were
+    /// complete.
     pub(super) sustained_per_second: u64,
-    /// The leader's processor time for one purchase over that time, in ns.
+    /// The leader's CPU time per purchase over that time, in ns.
     pub(super) leader_ns: u64,
-    /// Times the durable write rate of the disk, in tenths.
+    /// Ratio to the disk's durable write rate, in tenths.
     disk_ratio_tenths: u64,
     #[serde(flatten)]
     done: Done,
     processes: Vec<Used>,
-    /// Effects (texts, notices) not done at the end.
+    /// Number of effects (SMS, webhooks) pending at the last response.
     outbox_waiting: u64,
 }
 
-/// What was done after the last answer of a measurement.
+/// The work that remained after the last response of a measurement.
 pub(super) struct Aftermath<'a> {
     pub(super) leader: &'a str,
-    /// Effects that were waiting then.
+    /// Number of effects pending at the last response.
     pub(super) outbox_waiting: u64,
-    /// From the first purchase until nothing waited any more, in ms.
+    /// Time from the first purchase until no effect was pending, in ms.
     pub(super) all_ms: u64,
 }
 
@@ -59,26 +60,26 @@ impl Measured {
         }
     }
 
-    /// What a leader with two cores to itself would carry, by its processor time; purchases a second.
+    /// Returns the purchases per second that a leader with two dedicated cores would reach, by its CPU time.
     fn on_two_cores(&self) -> u64 {
         2_000_000_000 / self.leader_ns.max(1)
     }
 }
 
-/// Everything.
+/// All figures of a run.
 #[derive(Debug, Serialize)]
 pub(super) struct Report {
     processor: String,
     durable_writes: DurableWrites,
     postgres: Option<Postgres>,
     measured: Vec<Measured>,
-    /// What one hot SP costs against the mean of the runs with many, in percent; 0 when nothing.
+    /// Throughput loss with one hot SP against the mean of the runs with many, in percent; 0 if there is none.
     hot_sp_cost_percent: Option<u64>,
-    /// The rate at the HTTP door with TLS between replicas, in percent of that without.
+    /// The HTTP rate with TLS between nodes, in percent of that without.
     pub(super) tls_rate_percent: Option<u64>,
     pub(super) midnight: Option<Midnight>,
     pub(super) long_run: Option<LongRun>,
-    /// Discrepancy found by the proof, if any.
+    /// The discrepancy that the reconciliation found, if any.
     wrong: Option<String>,
     scale: Option<Scale>,
 }
@@ -104,7 +105,7 @@ impl Report {
         let (p50, p99) = (ms(latency.p50_us), ms(latency.p99_us));
         printer.line(format!("  {}", self.processor));
         printer.line(format!(
-            "  4 KiB pwrite and fdatasync: {} a second, p50 {p50} ms, p99 {p99} ms",
+            "  4 KiB pwrite and fdatasync: {} per second, p50 {p50} ms, p99 {p99} ms",
             figure(*per_second)
         ));
     }
@@ -124,7 +125,7 @@ impl Report {
         let total: u64 = measured.processes.iter().map(|used| used.cpu_percent).sum();
         printer.line(format!("    CPU of one core and memory: {}; together {total} %", used.join(" · ")));
         printer.line(format!(
-            "    sustained {} a second; {} µs of the leader each, so {} a second on two cores of its own",
+            "    sustained {} per second; {} µs of leader CPU each, or {} per second on two dedicated cores",
             figure(measured.sustained_per_second),
             ratio(measured.leader_ns, 1_000),
             figure(measured.on_two_cores())
@@ -132,15 +133,15 @@ impl Report {
         if !measured.done.errors.is_empty() {
             let errors: Vec<_> = measured.done.errors.iter().map(|(name, count)| format!("{name} {count}")).collect();
             let errors = printer.paint(Paint::Notice, &errors.join(", "));
-            printer.line(format!("    answered otherwise, and sent again where that is right: {errors}"));
+            printer.line(format!("    other responses, retried where safe: {errors}"));
         }
         self.measured.push(measured);
     }
 
-    /// All measurements under each other.
+    /// Prints all measurements as a table.
     pub(super) fn print_table(&self, printer: &mut Printer) {
         let headings = [
-            "a second",
+            "per second",
             "p50 ms",
             "p99 ms",
             "p99.9 ms",
@@ -148,7 +149,7 @@ impl Report {
             "× disk",
             "sustained",
             "leader µs",
-            "not taken at once",
+            "errors",
         ];
         let mut columns = vec![("", Align::Left)];
         columns.extend(headings.map(|heading| (heading, Align::Right)));
@@ -174,7 +175,7 @@ impl Report {
         printer.table(&table);
     }
 
-    /// Cost of one hot SP: its run between two runs with many.
+    /// Compares the run with one hot SP with the runs with many SPs before and after it.
     pub(super) fn compare_hot(&mut self, printer: &mut Printer) {
         let [first, hot, second, ..] = &self.measured[..] else { return };
         let many = u64::midpoint(first.purchases_per_second, second.purchases_per_second);
@@ -183,17 +184,17 @@ impl Report {
         self.hot_sp_cost_percent = Some(cost);
         let good = cost < HOT_COST_MAX_PERCENT;
         let verdict = printer.paint(if good { Paint::Good } else { Paint::Bad }, &format!("{cost} %"));
-        let faster = if hot > many { " (it is faster: notices to one SP share requests)" } else { "" };
+        let faster = if hot > many { " (it is faster: webhooks to one SP share requests)" } else { "" };
         let (hot, many) = (figure(hot), figure(many));
         printer.line(format!("  one hot SP: {hot} against {many} with many: it costs {verdict}{faster}"));
     }
 
-    /// Half of the rate at the door with many SPs, in purchases a second.
+    /// Returns half the HTTP rate with many SPs, in purchases per second.
     pub(super) fn half_of_peak(&self) -> u64 {
         self.measured.first().map_or(0, |peak| peak.purchases_per_second / 2).max(1)
     }
 
-    /// Adds PostgreSQL, and compares the door with many SPs with it.
+    /// Adds the PostgreSQL baseline and compares the HTTP runs with many SPs with it.
     pub(super) fn compare_postgres(&mut self, postgres: Postgres, printer: &mut Printer) {
         let (rate, latency) = (postgres.per_second, postgres.latency);
         let (p50, p99) = (ms(latency.p50_us), ms(latency.p99_us));
@@ -201,7 +202,7 @@ impl Report {
         if let [first, _, second, ..] = &self.measured[..] {
             let times = ratio(first.purchases_per_second.midpoint(second.purchases_per_second), rate);
             let percent = first.done.latency.p99_us.midpoint(second.done.latency.p99_us) * 100 / latency.p99_us.max(1);
-            printer.line(format!("  the HTTP door has {times} × its rate, and {percent} % of its p99"));
+            printer.line(format!("  the HTTP API has {times} × its rate, and {percent} % of its p99"));
         }
         self.postgres = Some(postgres);
     }
@@ -217,6 +218,6 @@ impl Report {
 
 /// Writes figures as JSON.
 pub(super) fn write(figures: &impl Serialize, path: &Path) -> Result<(), Failure> {
-    let text = serde_json::to_string_pretty(figures).expect("figures and names are always written");
+    let text = serde_json::to_string_pretty(figures).expect("the report is JSON");
     std::fs::write(path, text + "\n").map_err(|error| Failure::usage(format!("--json {}: {error}", path.display())))
 }

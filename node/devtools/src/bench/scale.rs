@@ -1,5 +1,4 @@
-//! Scalability in accounts and open orders: memory of a replica freshly started from its snapshot, and how long that
-//! start takes.
+//! Scalability in accounts and open orders: the memory and start time of a replica that is restarted from its snapshot.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -14,13 +13,13 @@ use super::proposer::{Done, Load, Purchases, Rows, millis};
 use super::{ask_leader, read, rows, shop};
 use crate::command_line::{Align, BenchArguments, Failure, Printer, Table};
 
-/// Open orders at most: they have to stay open, within their deadline, until a replica has started again.
+/// Maximum number of open orders. They must not reach their delivery deadline before a replica has restarted.
 const ORDERS_MAX: u64 = 100_000;
 /// Opening balance of each account, in fen.
 const BALANCE: i64 = 10_000;
-/// Commands under way while loading.
+/// Number of commands in flight while accounts are opened.
 const IN_FLIGHT: usize = 1_024;
-/// Timeout for the texts of all openings to be sent.
+/// Timeout for the SMS of all new accounts to be sent.
 const REST_MAX: Duration = Duration::from_secs(1_800);
 /// Timeout for a replica to catch up with its leader.
 const CATCH_UP_MAX: Duration = Duration::from_secs(600);
@@ -35,7 +34,7 @@ pub(super) struct Scale {
     with_accounts_resident_bytes: u64,
     bytes_per_account: u64,
     bytes_per_open_order: u64,
-    /// From the start of the process until it took requests.
+    /// Time from the start of the process until it was ready, in ms.
     empty_start_ms: u64,
     with_accounts_start_ms: u64,
     snapshot_ms: u64,
@@ -43,7 +42,7 @@ pub(super) struct Scale {
     many: ManyAccounts,
 }
 
-/// Measures in a province of its own.
+/// Runs the measurement in a new province.
 pub(super) async fn measure(
     arguments: &BenchArguments,
     folder: &Path,
@@ -61,9 +60,9 @@ pub(super) async fn measure(
 
     let begun = Instant::now();
     load(&province, accounts).await?;
-    printer.line(format!("  opened and filled in {} s", begun.elapsed().as_secs()));
+    printer.line(format!("  opened and funded in {} s", begun.elapsed().as_secs()));
     texts_sent(&province).await?;
-    printer.line(format!("  all texts sent after {} s", begun.elapsed().as_secs()));
+    printer.line(format!("  all SMS sent after {} s", begun.elapsed().as_secs()));
     let (snapshot, resident, start) = fresh_start(&province, follower).await?;
     (scale.snapshot_ms, scale.with_accounts_resident_bytes, scale.with_accounts_start_ms) = (snapshot, resident, start);
 
@@ -86,8 +85,8 @@ async fn load(province: &Province, accounts: u64) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Open orders, and the bytes of memory for each, with its payment, its notice and its answer. In a small province: beside gigabytes
-/// of accounts they would be lost in what the allocator keeps.
+/// Returns the number of open orders and the memory of each in bytes, including its payment, webhook and response. It
+/// uses a small province, because next to gigabytes of accounts the allocator's slack would hide the difference.
 async fn open_orders(folder: &Path, orders: u64) -> Result<(u64, u64), Failure> {
     let province = Province::start_of(folder, 1).await?;
     let number = follower(&province).await?;
@@ -105,7 +104,7 @@ async fn open_orders(folder: &Path, orders: u64) -> Result<(u64, u64), Failure> 
 
 fn print(scale: &Scale, printer: &mut Printer) {
     let columns = ["resident MiB", "per row bytes", "start-up ms"].map(|name| (name, Align::Right));
-    let mut table = Table::new(&[[("a replica fresh from its snapshot", Align::Left)].as_slice(), &columns].concat());
+    let mut table = Table::new(&[[("replica restarted from its snapshot", Align::Left)].as_slice(), &columns].concat());
     let mut row = |name: String, resident: u64, each: u64, start: u64| {
         let each = if each == 0 { "·".to_owned() } else { figure(each) };
         table.row([name, figure(resident >> 20), each, figure(start)]);
@@ -117,15 +116,15 @@ fn print(scale: &Scale, printer: &mut Printer) {
     printer.line(format!("  taking the snapshot of all accounts: {} ms", figure(scale.snapshot_ms)));
 }
 
-/// The number of a replica that does not lead, or of the only one.
+/// Returns the number of a follower, or of the only replica.
 pub(super) async fn follower(province: &Province) -> Result<u64, Failure> {
     let leader = province.leader().await?.number;
     let number = province.nodes.iter().map(|node| node.number).find(|number| *number != leader);
     Ok(number.unwrap_or(leader))
 }
 
-/// Has `number` take a snapshot, restarts it, and returns how long the snapshot took (ms), its
-/// memory (bytes) and how long its start took (ms).
+/// Makes replica `number` take a snapshot and restarts it. Returns the snapshot time (ms), its memory (bytes) and its
+/// start time (ms).
 pub(super) async fn fresh_start(province: &Province, number: u64) -> Result<(u64, u64, u64), Failure> {
     let target = rows(province).await?.index;
     caught_up(province, number, target).await?;
@@ -151,7 +150,7 @@ async fn caught_up(province: &Province, number: u64, target: u64) -> Result<(), 
             return Ok(());
         }
         if Instant::now() > give_up {
-            return Err(Failure::check(format!("{} stands at {} and not at {target}", node.name(), rows.index)));
+            return Err(Failure::check(format!("{} is at log index {}, not at {target}", node.name(), rows.index)));
         }
         tokio::time::sleep(LOOK_PAUSE).await;
     }
@@ -161,7 +160,7 @@ async fn texts_sent(province: &Province) -> Result<(), Failure> {
     notices_only(province, 0).await
 }
 
-/// Waits until no more than `notices` effects are left.
+/// Waits until at most `notices` effects are pending.
 async fn notices_only(province: &Province, notices: u64) -> Result<(), Failure> {
     let give_up = Instant::now() + REST_MAX;
     loop {
@@ -170,7 +169,7 @@ async fn notices_only(province: &Province, notices: u64) -> Result<(), Failure> 
             return Ok(());
         }
         if Instant::now() > give_up {
-            return Err(Failure::check(format!("{left} effects are left, and at most {notices} may be")));
+            return Err(Failure::check(format!("{left} effects are pending; expected at most {notices}")));
         }
         tokio::time::sleep(LOOK_PAUSE).await;
     }

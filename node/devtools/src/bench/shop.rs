@@ -1,4 +1,4 @@
-//! Products of the benchmark: one for each of so many SPs.
+//! Products of the benchmark, one per SP.
 
 use mpss_api_types::{ProductRequest, endpoints, yuan};
 
@@ -9,7 +9,7 @@ use crate::products::put_on_sale;
 
 /// Price of every product, in fen.
 pub(super) const PRICE: i64 = 1;
-/// No order of the bench may run into its delivery deadline while the outbox is behind, in ms.
+/// Delivery deadline, in ms. No order may reach it while the outbox has a backlog.
 const DELIVERY_DEADLINE_MS: u32 = 600_000;
 
 /// Products on sale.
@@ -19,7 +19,7 @@ pub(super) struct Shop {
 }
 
 impl Shop {
-    /// The products' ids.
+    /// Returns the product ids.
     pub(super) fn ids(&self) -> Vec<String> {
         self.products.iter().map(|id| String::from_utf8_lossy(id).into_owned()).collect()
     }
@@ -30,7 +30,7 @@ pub(super) async fn open(province: &Province, count: u32) -> Result<Shop, Failur
     open_for(province, count, "local").await
 }
 
-/// The same, with products of this scope.
+/// Like [`open`], with products of this scope.
 pub(super) async fn open_for(province: &Province, count: u32, scope: &str) -> Result<Shop, Failure> {
     let leader = province.leader().await?.url();
     let doors = [leader];
@@ -44,7 +44,7 @@ pub(super) async fn open_for(province: &Province, count: u32, scope: &str) -> Re
         product.delivery_deadline_ms = Some(DELIVERY_DEADLINE_MS);
         let product = put_on_sale(&province.caller, &doors, &product).await?;
         let id = product.as_bytes().try_into();
-        shop.products.push(id.map_err(|_| Failure::start(format!("{product:?} is no product id")))?);
+        shop.products.push(id.map_err(|_| Failure::start(format!("{product:?} is not a product id")))?);
         shop.sps.push(sp);
     }
     Ok(shop)

@@ -1,5 +1,5 @@
-//! The cost of TLS between replicas and provinces: two pairs of provinces, one with it and one without,
-//! measured in turn at the HTTP door. The pair without TLS has no keys, so it does not sign its debits either.
+//! The cost of TLS between replicas and provinces. Two pairs of provinces, one with TLS and one without, are measured
+//! alternately over HTTP. The pair without TLS has no keys, so it does not sign its debits either.
 
 use std::path::Path;
 
@@ -11,11 +11,11 @@ use super::{Bench, PRICE, shop};
 use crate::command_line::{BenchArguments, Failure, Printer};
 use crate::launcher::Mode;
 
-/// The rate with TLS, in percent of that without.
+/// Returns the rate with TLS, in percent of that without.
 pub(super) async fn measure(arguments: &BenchArguments, folder: &Path, printer: &mut Printer) -> Result<u64, Failure> {
-    printer.heading("HTTP door with and without TLS between replicas and provinces; every third purchase is roaming");
+    printer.heading("HTTP API with and without TLS between replicas and provinces; every third purchase is roaming");
     let mut sides = Vec::new();
-    for (name, mode) in [("tls", Mode::Development), ("clear", Mode::Plaintext)] {
+    for (name, mode) in [("tls", Mode::Development), ("plaintext", Mode::Plaintext)] {
         let (province, home) = Province::start_with_neighbour(&folder.join(name), mode).await?;
         let buyers = Bench { arguments, province: &province, visitors: None }.load(printer).await?;
         let visitors = Bench { arguments, province: &home, visitors: None }.load(printer).await?;
@@ -25,7 +25,7 @@ pub(super) async fn measure(arguments: &BenchArguments, folder: &Path, printer: 
     }
     let (mut sums, mut key) = ([0; 2], 1);
     for round in 0..usize::from(arguments.tls_rounds) {
-        // Each goes first in turn, so that a machine that gets slower favours neither.
+        // Alternate the order, so that a machine that slows down favours neither side.
         for side in [round % 2, 1 - round % 2] {
             let (name, province, buyers, shop, (home, visitors, roaming), proof) = &mut sides[side];
             lead_at_first_node(home).await?;
@@ -46,7 +46,8 @@ pub(super) async fn measure(arguments: &BenchArguments, folder: &Path, printer: 
     Ok(percent)
 }
 
-/// Other provinces ask the first node. If it led on one side alone, the other would have a further hop in each payment.
+/// Moves leadership to the first node, which other provinces call. Otherwise one side could have an extra hop per
+/// payment.
 async fn lead_at_first_node(home: &Province) -> Result<(), Failure> {
     let (leader, first) = (home.leader().await?, home.nodes[0].number);
     if leader.number != first {

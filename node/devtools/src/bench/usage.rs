@@ -1,4 +1,4 @@
-//! CPU and memory use of each process during a measurement: who reads the figures sees the limit.
+//! CPU and memory use of each process during a measurement, which shows the bottleneck.
 
 use std::time::{Duration, Instant};
 
@@ -8,17 +8,17 @@ use serde::Serialize;
 use super::processes::Province;
 use super::proposer::millis;
 
-/// A moment before a measurement.
+/// Resource usage at the start of a measurement.
 pub(super) struct Usage {
     at: Instant,
     before: Vec<(String, ProcessUsage)>,
 }
 
-/// One process over a measurement.
+/// Resource usage of one process during a measurement.
 #[derive(Debug, Clone, Serialize)]
 pub(super) struct Used {
     pub(super) process: String,
-    /// Hundredths of one core.
+    /// CPU use, in percent of one core.
     pub(super) cpu_percent: u64,
     pub(super) cpu_ms: u64,
     pub(super) resident_mib: u64,
@@ -33,7 +33,7 @@ impl Usage {
         self.at.elapsed()
     }
 
-    /// Resources used since this reading.
+    /// Returns the resources used since this reading.
     pub(super) fn until_now(self, province: &Province) -> Vec<Used> {
         let wall = self.at.elapsed();
         let after = province.usage();
@@ -42,7 +42,7 @@ impl Usage {
     }
 }
 
-/// The processor, as Linux names it, with what matters most to a purchase.
+/// Describes the CPU: its model, its number of cores and whether it has SHA instructions.
 pub(super) fn processor() -> String {
     let text = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
     let model = text.lines().find_map(|line| line.strip_prefix("model name")?.split_once(':'));
@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_process_that_kept_one_core_busy_used_a_hundred_percent() {
+    fn one_busy_core_is_100_percent() {
         let usage = |ms, mib: u64| ProcessUsage {
             cpu: Duration::from_millis(ms),
             resident_bytes: mib << 20,

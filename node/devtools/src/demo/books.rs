@@ -1,5 +1,5 @@
-//! The books of all provinces, and the proof: debits equal credits in each, what two provinces say of
-//! each other cancels out, replicas agree, balances and texts are those the script expects.
+//! Reconciliation after the scripted day: debits equal credits in each province, clearing between provinces nets to
+//! zero, replicas agree, and balances and SMS counts are as the script expects.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -12,10 +12,10 @@ use super::stage::Stage;
 use crate::command_line::{Align, Failure, Paint, Table};
 use crate::launcher::{Books, Ledgers};
 
-/// Timeout for everything to settle: stored and forwarded reversals, texts, notices.
+/// Timeout for pending work to complete: queued reversals, SMS and webhooks.
 const REST_MAX: Duration = Duration::from_secs(20);
 
-/// Everything the proof rests on, seen at one time.
+/// The result of one round of checks.
 #[derive(Default)]
 struct Sight {
     ledgers: Ledgers,
@@ -31,13 +31,12 @@ impl Sight {
     }
 }
 
-/// Waits until everything has come to rest, prints the books and the proof, and returns what is
-/// wrong.
+/// Waits until all checks pass or time out, prints the trial balances and the results, and returns the violations.
 pub(crate) async fn prove(stage: &mut Stage<'_>) -> Result<Vec<String>, Failure> {
     let give_up = Instant::now() + REST_MAX;
     let sight = loop {
         let sight = look(stage).await?;
-        // A node that must not go on will not come to rest either.
+        // After a fatal error, pending work does not complete.
         if sight.wrong().is_empty() || Instant::now() > give_up || stage.nation.fatal().is_some() {
             break sight;
         }
@@ -53,10 +52,10 @@ pub(crate) async fn prove(stage: &mut Stage<'_>) -> Result<Vec<String>, Failure>
         (format!("debits equal credits in each of {provinces} books"), &ledgers.unbalanced),
         (format!("clearing nets to zero for each of {pairs} pairs of provinces"), &ledgers.clearing),
         (format!("{} replicas agree: one digest at one log position in each province", ledgers.replicas), &digests),
-        (format!("{wallets} accounts hold to the fen what the day left them"), &sight.accounts),
+        (format!("{wallets} accounts have the expected balance to the fen"), &sight.accounts),
         (format!("{orders} paid orders are final, none is open"), &sight.orders),
         (
-            format!("{} texts reached {wallets} subscribers, none missing, none too many", sight.texts_seen),
+            format!("{} SMS reached {wallets} subscribers, none missing, none extra", sight.texts_seen),
             &sight.texts,
         ),
     ];
@@ -82,14 +81,14 @@ async fn look(stage: &Stage<'_>) -> Result<Sight, Failure> {
         let answer = stage.caller.get(&stage.doors(wallet.home), &path).await?;
         if fen(answer.text("balance")) != Some(wallet.balance) {
             let (must, is) = (yuan(wallet.balance), answer.text("balance"));
-            sight.accounts.push(format!("{msisdn} must hold {must} and holds {is}"));
+            sight.accounts.push(format!("{msisdn} has a balance of {is}, expected {must}"));
         }
         let path = format!("/simulator/sms/{msisdn}");
         let answer = stage.caller.get(&[stage.nation.sms_url()], &path).await?;
         let received = answer.body["received"].as_u64().unwrap_or_default();
         sight.texts_seen += received;
         if received != wallet.texts {
-            sight.texts.push(format!("{msisdn} must have been sent {} texts and was sent {received}", wallet.texts));
+            sight.texts.push(format!("{msisdn} received {received} SMS, expected {}", wallet.texts));
         }
     }
     for order in &stage.orders {

@@ -1,58 +1,58 @@
-//! Subscribers of the scripted day, with numbers drawn from the national number plan. The numbers are nobody's in this
-//! nation until the demo opens accounts for them, so they are shown in full.
+//! Subscribers of the scripted day, with numbers from the national number plan. The accounts are fictitious, so their
+//! numbers are shown unmasked.
 
 use mpss_domain::{LogTime, Msisdn, NumberPlan, Operator, ProvinceId, Refusal};
 use mpss_routing::{national_plan, subscribers_of};
 
 use crate::command_line::Failure;
 
-/// Everybody's payment password.
+/// The payment password of every subscriber.
 pub(crate) const PASSWORD: &str = "482913";
-/// A password nobody has.
+/// A password that no subscriber has.
 pub(crate) const WRONG_PASSWORD: &str = "739164";
-/// Numbers set aside for each scripted day and province.
+/// Number of phone numbers reserved per scripted day and province.
 const PEOPLE_A_DAY: usize = 50;
-/// Concurrent buyers when a leader is killed.
+/// Number of concurrent buyers while a leader is killed.
 pub(crate) const CROWD: usize = 8;
 
-/// Someone with a number.
+/// A subscriber.
 #[derive(Debug, Clone)]
 pub(crate) struct Person {
-    /// A name, to be told apart by readers.
+    /// Display name.
     pub(crate) name: &'static str,
-    /// The number.
+    /// Phone number.
     pub(crate) msisdn: Msisdn,
-    /// Home, by the number plan.
+    /// Home province, by the number plan.
     pub(crate) home: ProvinceId,
 }
 
-/// Everybody.
+/// All subscribers of one scripted day.
 #[derive(Debug, Clone)]
 pub(crate) struct Cast {
     /// 北京: travels to Guangdong.
     pub(crate) traveller: Person,
-    /// 广东: buys at home, sends money.
+    /// 广东: buys locally and sends a transfer.
     pub(crate) local: Person,
-    /// 四川: gets money.
+    /// 四川: receives a transfer.
     pub(crate) payee: Person,
     /// 四川: freezes the account.
     pub(crate) careful: Person,
-    /// 广东: has hardly any money.
+    /// 广东: has a very low balance.
     pub(crate) poor: Person,
     /// 广东: has low limits.
     pub(crate) thrifty: Person,
-    /// 广东: forgot the password.
+    /// 广东: enters wrong passwords.
     pub(crate) forgetful: Person,
-    /// 广东: many who buy at once.
+    /// 广东: the concurrent buyers.
     pub(crate) crowd: Vec<Person>,
-    /// A number outside every range.
+    /// A number in no range of the number plan.
     pub(crate) unknown: Msisdn,
     /// A number of another operator.
     pub(crate) foreign: Msisdn,
 }
 
 impl Cast {
-    /// The people of the `day`-th scripted day of a nation.
+    /// Returns the subscribers of the `day`-th scripted day in a data directory.
     pub(crate) fn of_day(day: u64) -> Result<Self, Failure> {
         let plan = national_plan();
         let from = usize::try_from(day).unwrap_or(usize::MAX).saturating_mul(PEOPLE_A_DAY);
@@ -64,7 +64,7 @@ impl Cast {
                 .map(|(msisdn, name)| Person { name, msisdn, home })
                 .collect();
             if people.len() < names.len() {
-                return Err(Failure::usage(format!("--data-dir: all numbers of province {home} were played with")));
+                return Err(Failure::usage(format!("--data-dir: all numbers of province {home} are used up; choose a new directory")));
             }
             Ok(people)
         };
@@ -81,10 +81,11 @@ impl Cast {
 }
 
 fn take<const N: usize>(people: Vec<Person>) -> [Person; N] {
-    people.try_into().expect("as many as names")
+    people.try_into().expect("one subscriber per name")
 }
 
-/// The first number that is refused for the right reason: outside every range, or of `operator`.
+/// Returns the first number that belongs to `operator`, or to no range if that is `None`, and is refused for that
+/// reason.
 fn outside(plan: &NumberPlan, operator: Option<Operator>) -> Result<Msisdn, Failure> {
     const HANDSETS: std::ops::Range<u64> = 1_390_000..1_999_999;
     let expected = if operator.is_some() { Refusal::ForeignOperator } else { Refusal::UnknownNumber };
@@ -102,9 +103,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn people_have_numbers_of_their_province_and_each_day_its_own() {
+    fn subscribers_have_numbers_of_their_province_that_differ_by_day() {
         let plan = national_plan();
-        let (first, second) = (Cast::of_day(0).expect("a cast"), Cast::of_day(1).expect("another"));
+        let (first, second) = (Cast::of_day(0).expect("subscribers"), Cast::of_day(1).expect("another"));
         for person in [&first.traveller, &first.local, &first.payee, &first.careful, &first.crowd[7]] {
             let home = plan.home_of(person.msisdn, LogTime(0)).map(|belonging| belonging.home);
             assert_eq!(home, Ok(person.home), "{}", person.name);

@@ -1,5 +1,5 @@
-//! The testers' door to a nation in one process (accounting 2): its clocks are set forward, its nodes stopped and
-//! started. A node that serves has none of it.
+//! The test control endpoint of the demo and the sandbox (accounting 2): advances the clocks, and stops and starts
+//! nodes. `mpss serve` does not have it.
 //!
 //! ```text
 //!  PUT /simulator/clock ─▶ clocks advance ─▶ a tick in each group ─▶ every replica has applied it ─▶ 200
@@ -23,7 +23,7 @@ use crate::command_line::Failure;
 use crate::launcher::clocks::moment;
 use crate::launcher::{Cluster, Node};
 
-/// How long timers that a move made due are waited for, and the door of a stopped node to close.
+/// Timeout for timers that a clock change made due, and for the listener of a stopped node to close.
 const SETTLE_MAX: Duration = Duration::from_secs(5);
 /// Timeout for a province's log to reach a new time.
 const REACH_TIMEOUT: Duration = Duration::from_secs(90);
@@ -36,11 +36,11 @@ type Answer = Result<Json<Value>, Refused>;
 #[derive(Clone)]
 struct Control {
     cluster: Arc<Cluster>,
-    /// One change at a time: a node must not be started twice, nor stopped while its log time is waited for.
+    /// Serializes changes: a node must not be started twice, or stopped while its log time is awaited.
     turn: Arc<tokio::sync::Mutex<()>>,
 }
 
-/// The routes of the door.
+/// Returns the routes of the control endpoint.
 pub(super) fn router(cluster: Arc<Cluster>) -> Router {
     Router::new()
         .route("/simulator/clock", get(show_clock).put(set_clock))
@@ -53,7 +53,7 @@ pub(super) fn router(cluster: Arc<Cluster>) -> Router {
 #[serde(deny_unknown_fields)]
 struct Setting {
     at: String,
-    /// This province alone.
+    /// If set, only this province's clock is advanced.
     province: Option<String>,
 }
 
@@ -89,8 +89,8 @@ async fn set_clock(State(control): State<Control>, body: Bytes) -> Answer {
     Ok(show_clock(State(control.clone())).await)
 }
 
-/// Waits until every running replica of a province has applied an entry of `at` or later, and the timers due by then
-/// have fired. A province without a majority catches up when it has one again.
+/// Waits until every running replica of a province has applied an entry at `at` or later, and the timers due by then
+/// have fired. A province without a majority catches up once it has one again.
 async fn reach(cluster: &Cluster, province: ProvinceId, at: LogTime) -> Result<(), Failure> {
     let begun = Instant::now();
     while let Some(nodes) = Node::quorum(&cluster.nodes(), province) {
@@ -103,7 +103,7 @@ async fn reach(cluster: &Cluster, province: ProvinceId, at: LogTime) -> Result<(
         }
         match behind.replica.propose(Command::internal(Verb::Tick)).await {
             Ok(reply) => {
-                // Whoever has not applied it in time is found behind in the next round.
+                // A replica that has not applied it in time is found in the next round.
                 let _ =
                     futures::future::join_all(nodes.iter().map(|node| node.replica.read_at(reply.index, |_| ()))).await;
             }
@@ -117,7 +117,7 @@ async fn stop(State(control): State<Control>, Path(name): Path<String>) -> Answe
     let node = control.node(&name)?;
     let _turn = control.turn.lock().await;
     node.kill();
-    // Its threads end a moment later, and nobody must be served after this answer.
+    // Its threads end a moment later, and no request may be served after this response.
     let give_up = Instant::now() + SETTLE_MAX;
     while tokio::net::TcpStream::connect(node.public).await.is_ok() && Instant::now() < give_up {
         tokio::time::sleep(POLL_INTERVAL).await;
@@ -129,7 +129,7 @@ async fn start(State(control): State<Control>, Path(name): Path<String>) -> Answ
     let node = control.node(&name)?;
     let _turn = control.turn.lock().await;
     control.cluster.start_node(&node).await.map_err(failed)?;
-    // Without a majority it can not become ready, and whoever starts one node after the other would wait for ever.
+    // Without a majority it cannot become ready, so a client that starts nodes one by one would wait forever.
     if Node::quorum(&control.cluster.nodes(), node.province_id()).is_some() {
         control.cluster.ready(&node).await.map_err(failed)?;
     }
@@ -143,7 +143,7 @@ impl Control {
     }
 }
 
-/// What a clock shows, in China time.
+/// Formats a clock's time in China Standard Time.
 fn shown(clock: &MovableClock) -> String {
     let at = jiff::Timestamp::from_millisecond(clock.wall_ms().cast_signed()).unwrap_or(jiff::Timestamp::MAX);
     format!("{:.3}", at.display_with_offset(jiff::tz::offset(8)))

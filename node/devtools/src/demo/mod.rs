@@ -1,13 +1,8 @@
-//! `mpss demo`: a nation in one process, and the scripted day that shows what it does.
+//! `mpss demo`: the national platform and three provinces in one process, and a scripted day that demonstrates them.
 //!
-//! ```text
-//!  nation  the cluster, on threads               stage   one line for each step, compared with what must be
-//!  control testers move the clock, stop nodes    day     the scenes, in their order
-//!  live    what stays up after the day           books   the books of all provinces, and the proof
-//! ```
-//!
-//! Everything the day does goes through the public HTTP interface. A node is killed by dropping its
-//! runtime, so nothing of it gets a chance to clean up.
+//! The scripted day uses only the HTTP API. It prints one line per step, compares each result with the expected one,
+//! and ends with a reconciliation of all ledgers. A node is killed by dropping its runtime, so it gets no chance to
+//! clean up.
 
 use std::time::{Duration, Instant};
 
@@ -31,7 +26,7 @@ mod stage;
 use nation::Nation;
 use stage::Stage;
 
-/// Carries out `mpss demo`.
+/// Runs `mpss demo`.
 pub(crate) fn run(arguments: &DemoArguments, printer: &mut Printer) -> Result<(), Failure> {
     if let Some(Breakage::Books) = arguments.breakage {
         break_books()?;
@@ -44,7 +39,7 @@ pub(crate) fn run(arguments: &DemoArguments, printer: &mut Printer) -> Result<()
     ended.map_err(|failure| folder.keep_for(failure))
 }
 
-/// The nodes of this process book one side of clearing only.
+/// Makes the nodes of this process post only one side of clearing.
 #[cfg(feature = "mutants")]
 fn break_books() -> Result<(), Failure> {
     mpss_domain::base::mutant::plant_everywhere(mpss_domain::base::mutant::Mutant::ClearingOneSide);
@@ -53,7 +48,7 @@ fn break_books() -> Result<(), Failure> {
 
 #[cfg(not(feature = "mutants"))]
 fn break_books() -> Result<(), Failure> {
-    Err(Failure::usage("--break books: this build cannot; build it with --features mutants"))
+    Err(Failure::usage("--break books: not available in this build; build it with --features mutants"))
 }
 
 async fn demo(arguments: &DemoArguments, folder: &std::path::Path, printer: &mut Printer) -> Result<(), Failure> {
@@ -72,10 +67,10 @@ async fn demo(arguments: &DemoArguments, folder: &std::path::Path, printer: &mut
         Box::pin(secure::open(&nation, file, printer)).await?;
         return serve(nation, stop, printer).await;
     }
-    // Broken books are nothing to stay up with, unless a tester drives them.
+    // With corrupted ledgers the demo stays up only for a tester who drives it.
     let once = arguments.once || arguments.breakage.is_some() && arguments.ready_file.is_none();
     if !once {
-        // The scripted day has SPs of its own, and nobody who looks at pages.
+        // The scripted day has its own SPs and uses no pages.
         nation.admit_portal_sp().await?;
     }
     if once || arguments.ready_file.is_some() {
@@ -94,7 +89,7 @@ async fn demo(arguments: &DemoArguments, folder: &std::path::Path, printer: &mut
         let (nation, cast) = tokio::select! {
             biased;
             played = quiet_day(nation, printer) => played?,
-            signal = stop.wait() => return Err(Failure::start(format!("{signal} while the day was played"))),
+            signal = stop.wait() => return Err(Failure::start(format!("{signal} during the scripted day"))),
         };
         return live::stay(nation, &cast, printer, &mut stop).await;
     }
@@ -102,7 +97,7 @@ async fn demo(arguments: &DemoArguments, folder: &std::path::Path, printer: &mut
     serve(nation, stop, printer).await
 }
 
-/// Stays up until a signal, or until a node must not go on.
+/// Runs until a stop signal or a fatal error.
 async fn serve(nation: Nation, mut stop: StopSignal, printer: &mut Printer) -> Result<(), Failure> {
     let ended = tokio::select! {
         biased;
@@ -118,7 +113,7 @@ async fn start(folder: &std::path::Path, plan: Plan, printer: &Printer) -> Resul
     let target = if printer.is_terminal() { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
     let nodes: u64 = plan.provinces.iter().map(|(_, replicas)| replicas).sum();
     let bar = ProgressBar::with_draw_target(Some(2 * nodes), target);
-    let style = ProgressStyle::with_template("  {bar:32} {pos}/{len} {msg}").expect("a template that is right");
+    let style = ProgressStyle::with_template("  {bar:32} {pos}/{len} {msg}").expect("a valid template");
     bar.set_style(style);
     let started = Nation::start(folder, plan, |node, state| {
         bar.inc(1);
@@ -183,15 +178,15 @@ fn invite(nation: &Nation, printer: &mut Printer) {
     printer.line(format!("\ndata and logs in {}; Ctrl-C ends it", nation.dir().display()));
 }
 
-/// Plays the scripted day without telling each step, so that there is something to look at.
+/// Runs the scripted day without printing its steps, to give the live demo some data.
 async fn quiet_day(nation: Nation, printer: &mut Printer) -> Result<(Nation, cast::Cast), Failure> {
-    printer.line("\nPlaying a day: accounts, goods, purchases, refunds, a leader that is killed …");
+    printer.line("\nRunning a scripted day: accounts, products, purchases, refunds, a failover …");
     let mut quiet = Printer::to(Box::new(std::io::sink()));
     let mut stage = Stage::new(nation, &mut quiet)?;
     day::play(&mut stage).await?;
     let (wrong, steps, cast) = (stage.wrong().to_vec(), stage.steps(), stage.cast.clone());
     let nation = stage.into_nation();
-    printer.line(format!("{steps} steps played; `mpss demo --once` tells each of them and proves the books"));
+    printer.line(format!("{steps} steps done; `mpss demo --once` prints each of them and reconciles the books"));
     for what in wrong {
         printer.line(printer.paint(Paint::Bad, &format!("  ✗ {what}")));
     }
@@ -220,12 +215,12 @@ async fn play(nation: Nation, printer: &mut Printer) -> Result<(), Failure> {
     printer.line("");
     let verdict = if wrong.is_empty() {
         let seconds = begun.elapsed().as_secs();
-        let good = format!("{steps} steps in {seconds} s, all as they must be; the books balance");
+        let good = format!("{steps} steps in {seconds} s, all as expected; the books balance");
         printer.line(printer.paint(Paint::Good, &good));
         Ok(())
     } else {
         let list = wrong.iter().map(|what| format!("\n  {what}")).collect::<String>();
-        Err(Failure::check(format!("{} of what was checked is not as it must be:{list}", wrong.len())))
+        Err(Failure::check(format!("{} checks failed:{list}", wrong.len())))
     };
     stage.into_nation().stop();
     verdict

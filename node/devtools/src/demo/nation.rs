@@ -21,12 +21,12 @@ use crate::launcher::{Cluster, Node, Plan, Secret, Simulator};
 pub(crate) const PROVINCES: [u8; 4] = [0, 11, 44, 51];
 /// The province of the built-in SP user's SP.
 pub(crate) const SP_PROVINCE: u8 = 44;
-/// Pause between two looks at something that is awaited.
+/// Interval between two checks of a condition.
 pub(crate) const LOOK_PAUSE: Duration = Duration::from_millis(50);
 /// Timeout of one status request.
 pub(crate) const LOOK_MAX: Duration = Duration::from_secs(3);
 
-/// The provinces of the demo.
+/// Returns the provinces of the demo.
 pub(crate) fn provinces() -> Vec<ProvinceId> {
     PROVINCES.map(|code| ProvinceId::new(code).expect("a province or the national platform")).to_vec()
 }
@@ -72,7 +72,7 @@ impl Nation {
         Ok(Self { cluster, control, _stop_control: stop_control, history })
     }
 
-    /// Notes that one more scripted day begins, and returns its number.
+    /// Records the start of another scripted day and returns its number.
     pub(crate) fn begin_day(&mut self) -> Result<u64, Failure> {
         self.history.days += 1;
         self.save_history()?;
@@ -100,7 +100,7 @@ impl Nation {
         })
     }
 
-    /// One of accounting's folders of each running node, by province.
+    /// Returns one of the accounting directories of each running node, by province.
     pub(crate) fn folders(&self, which: fn(&mpss_config::AccountingSettings) -> &String) -> Value {
         let of_node = |node: Arc<Node>| {
             let settings = node.context()?.settings;
@@ -112,7 +112,7 @@ impl Nation {
         self.province_ids().into_iter().map(of_province).collect()
     }
 
-    /// Control URL of each simulator.
+    /// Returns the control URL of each simulator, by name.
     pub(crate) fn simulators(&self) -> BTreeMap<&'static str, String> {
         use Simulator::{Bank, Ismp, Recharge, Sms, Sp, Upp};
         let mut all = vec![("sp", Sp), ("sms", Sms)];

@@ -1,4 +1,4 @@
-//! SPs of the demo and the sandbox are admitted without an application, so they get their bank account apart.
+//! Bank accounts for the SPs of the demo and the sandbox, which are admitted without an application.
 
 use mpss_api_types::{Client, Response};
 use mpss_domain::accounting::terms::CustodyAccount;
@@ -9,12 +9,12 @@ use crate::command_line::Failure;
 /// The bank of every such SP.
 pub(super) const BANK: &str = "示例银行";
 
-/// The number of an SP's account: the digits of its id.
+/// Returns an SP's account number: the digits of its id.
 pub(super) fn number_of(sp: &str) -> String {
     sp.chars().filter(char::is_ascii_digit).collect()
 }
 
-/// The account from which each province of the demo pays.
+/// Returns the account from which each province of the demo pays.
 pub(super) fn custody_account() -> CustodyAccount {
     CustodyAccount { name: "示例支付平台".to_owned(), bank: BANK.to_owned(), number: "3602000001".to_owned() }
 }

@@ -1,4 +1,4 @@
-//! `mpss demo --secure`: every door as in production, and people of every role to try them with.
+//! `mpss demo --secure`: all listeners as in production, and staff users of every role.
 
 use std::path::Path;
 
@@ -23,14 +23,14 @@ use super::payout_account;
 use crate::command_line::{Failure, Printer, ready_file};
 use crate::launcher::Node;
 
-/// The SP that the people of an SP belong to.
+/// The SP of the built-in SP user.
 const SP_NAME: &str = "珠江商户";
 
-/// Enters the people, and writes their credentials and the doors to the ready file.
+/// Creates the staff users, and writes their credentials and the listeners' URLs to the ready file.
 pub(super) async fn open(nation: &Nation, file: &Path, printer: &mut Printer) -> Result<(), Failure> {
     let ca = nation.root_certificate();
     let mut ready = json!({ "ca": ca, "simulators": nation.simulators() });
-    printer.heading("MPSS: the national platform and 3 provinces, every door as in production");
+    printer.heading("MPSS: the national platform and 3 provinces, all listeners as in production");
     for province in provinces() {
         let (code, nodes) = (province.to_string(), nation.nodes_of(province));
         let urls = |scheme: &str, listener: fn(&Node) -> std::net::SocketAddr| {
@@ -52,9 +52,9 @@ pub(super) async fn open(nation: &Nation, file: &Path, printer: &mut Printer) ->
         let node = nodes[0].context().ok_or_else(|| Failure::start("a node was stopped before it was ready"))?;
         let staffed = staff(&node, &nation.sp_url()).await;
         (ready["people"][&code], ready["tokens"][&code]) =
-            staffed.map_err(|error| Failure::start(format!("the people of {province} were not entered: {error}")))?;
+            staffed.map_err(|error| Failure::start(format!("the staff users of {province} were not created: {error}")))?;
     }
-    printer.line(format!("\nPeople, their passwords and tokens are in {}.", file.display()));
+    printer.line(format!("\nStaff users, their passwords and tokens are in {}.", file.display()));
     printer.line(format!("Certificates are for names like 44.mpss.internal, from {}. Ctrl-C ends it.", ca.display()));
     ready_file::write_private(file, &ready)
 }

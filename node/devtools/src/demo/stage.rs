@@ -1,6 +1,5 @@
-//! The stage of the scripted day: what is done goes through the public interface, is compared with
-//! what must come of it, and is told in one line. What does not come out as it must is told too, and
-//! remembered to the end.
+//! The runner of the scripted day. It sends each step through the API, compares the result with the expected one and
+//! prints one line. Unexpected results are also recorded for the final summary.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,7 +18,7 @@ use crate::command_line::{Failure, Paint, Printer, pad, wrap};
 /// Time to wait for an order to become final, in seconds; `Prefer: wait`.
 const FINAL_WAIT_S: u32 = 10;
 
-/// Something on sale.
+/// A published product.
 #[derive(Debug, Clone)]
 pub(crate) struct Product {
     /// Its id.
@@ -28,13 +27,13 @@ pub(crate) struct Product {
     pub(crate) place: ProvinceId,
     /// Title shown to subscribers.
     pub(crate) title: &'static str,
-    /// Price of one, in fen; for bills the most that one may come to.
+    /// Unit price in fen; for a bill, the maximum amount.
     pub(crate) price: i128,
     /// Id of its SP.
     pub(crate) sp: String,
 }
 
-/// A stored-value account as the script expects it.
+/// The expected state of a stored-value account.
 #[derive(Debug, Clone)]
 pub(crate) struct Wallet {
     /// Its id.
@@ -43,11 +42,11 @@ pub(crate) struct Wallet {
     pub(crate) home: ProvinceId,
     /// Expected balance, in fen.
     pub(crate) balance: i128,
-    /// Texts its owner must have been sent.
+    /// Expected number of SMS to its owner.
     pub(crate) texts: u64,
 }
 
-/// An order as the script remembers it.
+/// An order that the script has placed.
 #[derive(Debug, Clone)]
 pub(crate) struct Bought {
     /// Its id.
@@ -56,25 +55,25 @@ pub(crate) struct Bought {
     pub(crate) place: ProvinceId,
 }
 
-/// A purchase to be tried.
+/// The parameters of a purchase.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Purchase<'a> {
     /// The product.
     pub(crate) product: &'a Product,
     /// Quantity.
     pub(crate) quantity: u32,
-    /// The province whose node is asked, when not the product's.
+    /// The province that receives the request, if it is not the product's.
     pub(crate) asked_at: Option<ProvinceId>,
-    /// The password typed.
+    /// The payment password to send.
     pub(crate) password: &'a str,
     /// The kind of account that pays.
     pub(crate) account: &'a str,
-    /// The bill that is paid: its number, and what it comes to in fen.
+    /// The number of the bill to pay, and its amount in fen.
     pub(crate) bill: Option<(&'a str, i128)>,
 }
 
 impl<'a> Purchase<'a> {
-    /// So many of a product, asked for where it is sold, with the right password.
+    /// Returns a purchase of `quantity` items in the product's province, with the correct password.
     pub(crate) const fn of(product: &'a Product, quantity: u32) -> Self {
         Self { product, quantity, asked_at: None, password: PASSWORD, account: "virtual", bill: None }
     }
@@ -99,12 +98,12 @@ impl<'a> Purchase<'a> {
         self.asked_at.unwrap_or(self.product.place)
     }
 
-    /// Total price in fen.
+    /// Returns the total price, in fen.
     pub(crate) fn cost(&self) -> i128 {
         self.bill.map_or(self.product.price * i128::from(self.quantity), |(_, fen)| fen)
     }
 
-    /// Amount debited from the virtual account, in fen.
+    /// Returns the amount debited from the virtual account, in fen.
     fn cost_here(&self) -> i128 {
         if self.account == "virtual" { self.cost() } else { 0 }
     }
@@ -130,7 +129,7 @@ impl<'a> Purchase<'a> {
     }
 }
 
-/// The stage.
+/// The runner of the scripted day.
 pub(crate) struct Stage<'p> {
     /// The nodes and simulators.
     pub(crate) nation: Nation,
@@ -140,20 +139,20 @@ pub(crate) struct Stage<'p> {
     pub(crate) cast: Cast,
     /// Accounts by number.
     pub(crate) wallets: BTreeMap<Msisdn, Wallet>,
-    /// Orders that were paid at some time.
+    /// Orders that have been paid, including those reversed later.
     pub(crate) orders: Vec<Bought>,
     printer: &'p mut Printer,
     wrong: Vec<String>,
     steps: u64,
-    /// The day, part of names at the simulators so that a second day has its own.
+    /// The number of the day. It is part of names at the simulators, so that each day has its own.
     day: u64,
 }
 
 impl<'p> Stage<'p> {
-    /// A stage before the first scene.
+    /// Creates a runner for a new day.
     pub(crate) fn new(mut nation: Nation, printer: &'p mut Printer) -> Result<Self, Failure> {
         let day = nation.begin_day()?;
-        // Keys are remembered for days, so those of a former day must not come again.
+        // Idempotency keys are retained for days, so those of an earlier day must not be reused.
         let caller = development::client(format!("demo-{}-{day}", std::process::id()));
         Ok(Self {
             nation,
@@ -168,47 +167,47 @@ impl<'p> Stage<'p> {
         })
     }
 
-    /// A scene begins.
+    /// Prints the heading of a scenario.
     pub(crate) fn scene(&mut self, zh: &str, en: &str) {
         self.printer.heading(format!("{zh}  {en}"));
     }
 
-    /// Everything that did not come out as it must.
+    /// Returns all unexpected results.
     pub(crate) fn wrong(&self) -> &[String] {
         &self.wrong
     }
 
-    /// Steps played.
+    /// Returns the number of steps so far.
     pub(crate) const fn steps(&self) -> u64 {
         self.steps
     }
 
-    /// The printer, for tables.
+    /// Returns the printer.
     pub(crate) fn printer(&mut self) -> &mut Printer {
         self.printer
     }
 
-    /// The nation, when the play is over.
+    /// Returns the cluster after the day.
     pub(crate) fn into_nation(self) -> Nation {
         self.nation
     }
 
-    /// The name of an SP, or the number of an order of the UPP, at the simulator: no other day has it.
+    /// Returns an SP name or UPP order number for the simulator that is unique to this day.
     pub(crate) fn of_day(&self, name: &str) -> String {
         format!("{name}-{}", self.day)
     }
 
-    /// Public API addresses of a province.
+    /// Returns the base URLs of a province's public API.
     pub(crate) fn doors(&self, province: ProvinceId) -> Vec<String> {
         self.nation.urls(province)
     }
 
-    /// A step that came out as it must.
+    /// Reports a step with the expected result.
     pub(crate) fn good(&mut self, who: &str, what: &str, moved: Option<i128>, took: Duration) {
         self.told("✓", Paint::Good, who, what, moved, Some(took));
     }
 
-    /// A step that did not; the play goes on where it can.
+    /// Reports a step with an unexpected result. The day continues where possible.
     pub(crate) fn bad(&mut self, who: &str, what: impl Into<String>) {
         let what = what.into();
         self.told("✗", Paint::Bad, who, &what, None, None);
@@ -216,7 +215,7 @@ impl<'p> Stage<'p> {
     }
 
     fn told(&mut self, mark: &str, paint: Paint, who: &str, what: &str, moved: Option<i128>, took: Option<Duration>) {
-        // With what moved and how long it took a line has 100 columns.
+        // With the amount and the duration, a line has 100 columns.
         const WHO: usize = 27;
         const WHAT: usize = 49;
         self.steps += 1;
@@ -232,12 +231,12 @@ impl<'p> Stage<'p> {
         }
     }
 
-    /// `陈静 广东 18912345678`.
+    /// Formats a subscriber as `陈静 广东 18912345678`.
     pub(crate) fn who(person: &Person) -> String {
         format!("{} {} {}", pad(person.name, 4), pad(person.home.name_zh(), 4), person.msisdn)
     }
 
-    /// Notes that a subscriber's money moved and that the subscriber must have been told.
+    /// Records an expected change of a subscriber's balance, and the expected SMS.
     pub(crate) fn moved(&mut self, msisdn: Msisdn, fen: i128, texts: u64) {
         if let Some(wallet) = self.wallets.get_mut(&msisdn) {
             wallet.balance += fen;
@@ -245,7 +244,7 @@ impl<'p> Stage<'p> {
         }
     }
 
-    /// An answer that must be a success; told when it is not.
+    /// Returns the response if it is successful; otherwise reports a failure.
     pub(crate) fn must(&mut self, who: &str, what: &str, answer: Response) -> Option<Response> {
         if answer.is_success() {
             return Some(answer);
@@ -254,7 +253,7 @@ impl<'p> Stage<'p> {
         None
     }
 
-    /// An answer that must be this refusal, told either way.
+    /// Checks that the response is the refusal `code`, and reports the result.
     pub(crate) fn refused(&mut self, who: &str, what: &str, code: &str, answer: &Response) {
         if (400..500).contains(&answer.status) && answer.code() == code {
             let why = format!("{what} → refused: {code} {}", answer.text("detail_zh"));
@@ -264,7 +263,7 @@ impl<'p> Stage<'p> {
         }
     }
 
-    /// Opens an account and puts cash in.
+    /// Opens an account and tops it up in cash.
     pub(crate) async fn opens(
         &mut self,
         person: &Person,
@@ -302,22 +301,22 @@ impl<'p> Stage<'p> {
         Ok(self.caller.with_token(session.text("token")))
     }
 
-    /// Tries a purchase.
+    /// Sends a purchase and returns the response.
     pub(crate) async fn tries(&self, msisdn: Msisdn, purchase: Purchase<'_>) -> Result<Response, Failure> {
         Ok(self.caller.send(&self.doors(purchase.place()), &purchase.request(msisdn)).await?)
     }
 
-    /// An order in its final status.
+    /// Waits until an order is final and returns it.
     pub(crate) async fn settled(&self, order: &Bought) -> Result<Response, Failure> {
         Ok(self.caller.send(&self.doors(order.place), &endpoints::order(&order.id).wait(FINAL_WAIT_S)).await?)
     }
 
-    /// A purchase that must be paid and delivered.
+    /// Makes a purchase that must be paid and delivered.
     pub(crate) async fn buys(&mut self, person: &Person, purchase: Purchase<'_>) -> Result<Option<Bought>, Failure> {
         self.buys_and_gets(person, purchase, "delivered").await
     }
 
-    /// A purchase that must be paid and then end in `status`: `delivered`, or `reversed`.
+    /// Makes a purchase that must be paid and then end in `status`: `delivered` or `reversed`.
     pub(crate) async fn buys_and_gets(
         &mut self,
         person: &Person,
@@ -352,7 +351,7 @@ impl<'p> Stage<'p> {
         Ok(Some(order))
     }
 
-    /// A purchase that must be refused.
+    /// Makes a purchase that must be refused with `code`.
     pub(crate) async fn may_not_buy(
         &mut self,
         person: &Person,

@@ -1,7 +1,7 @@
-//! Business time of a nation in one process (accounting 2): a clock for each province, and one for the parties outside.
+//! Business time of a cluster (accounting 2): one clock per province, and one for the simulators.
 //!
-//! Their offsets from the machine's clock are kept in the data folder, so that a nation that is started again goes on
-//! in its own time: its logs could not go back.
+//! Their offsets from the system clock are saved in the data directory, so that a restarted cluster continues in its
+//! own time. Log time cannot go back.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -16,15 +16,15 @@ use serde::{Deserialize, Serialize};
 
 const FILE: &str = "clocks.json";
 
-/// The clocks of one nation.
+/// The clocks of one cluster.
 pub(crate) struct Clocks {
     file: PathBuf,
-    /// Of the simulated parties; no province is behind it.
+    /// The simulators' clock. No province's clock is behind it.
     pub(crate) outside: Arc<MovableClock>,
     pub(crate) provinces: BTreeMap<ProvinceId, Arc<MovableClock>>,
 }
 
-/// Offsets from the machine's clock, in ms.
+/// Offsets from the system clock, in ms.
 #[derive(Serialize, Deserialize)]
 struct Kept {
     outside_ms: i64,
@@ -32,7 +32,7 @@ struct Kept {
 }
 
 impl Clocks {
-    /// Clocks that show `starts_at`, or the machine's time; those kept in `folder`, when they are further.
+    /// Returns clocks set to `starts_at` or the system time, or to the times saved in `folder` if those are later.
     pub(crate) fn open(folder: &Path, provinces: &[ProvinceId], starts_at: Option<LogTime>) -> Result<Self, Failure> {
         let file = folder.join(FILE);
         let refuse = |why: String| Failure::start(format!("{}: {why}", file.display()));
@@ -53,12 +53,12 @@ impl Clocks {
         Ok(clocks)
     }
 
-    /// The clock of a province; that of the parties outside, where the nation has no such province.
+    /// Returns the clock of a province, or the simulators' clock for an unknown province.
     pub(crate) fn of(&self, province: ProvinceId) -> Arc<MovableClock> {
         self.provinces.get(&province).unwrap_or(&self.outside).clone()
     }
 
-    /// Sets the clock of one province forward to `at`, or all of them. One that is further stays.
+    /// Advances the clock of one province, or all clocks, to `at`. A clock that is already later is unchanged.
     pub(crate) fn advance(&self, only: Option<ProvinceId>, at: LogTime) -> Result<(), Failure> {
         let ahead_ms = ahead_ms(at, &*self.outside);
         match only {
@@ -75,14 +75,14 @@ impl Clocks {
     }
 }
 
-/// The offset with which a clock shows `at` now, in ms.
+/// Returns the offset at which a clock shows `at` now, in ms.
 pub(crate) fn ahead_ms(at: LogTime, clock: &dyn Clock) -> i64 {
     at.0.cast_signed() - clock.real_ms().cast_signed()
 }
 
-/// Reads a time to which a clock may be set.
+/// Parses a time to which a clock may be set.
 pub(crate) fn moment(text: &str) -> Result<LogTime, String> {
-    /// 2020-01-01 and 2080-01-01: ids hold their time, and no test needs more.
+    /// From 2020-01-01 to 2080-01-01. Ids contain their time, and no test needs more.
     const SPAN_MS: std::ops::Range<u64> = 1_577_836_800_000..3_471_292_800_000;
     let at = mpss_http::validation::field::time("at", text).ok().filter(|at| SPAN_MS.contains(&at.0));
     at.ok_or_else(|| "a time of the years 2020 to 2079 as in RFC 3339, such as 2026-11-23T09:00:00+08:00".to_owned())

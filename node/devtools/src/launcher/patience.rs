@@ -1,15 +1,15 @@
-//! Polling with a deadline: ask, pause, ask again, give up at a bound.
+//! Polling with exponential backoff and a timeout.
 
 use std::time::{Duration, Instant};
 
 use tokio::time::{Interval, MissedTickBehavior};
 
-/// First pause between two questions.
+/// Initial backoff.
 const PAUSE_MIN: Duration = Duration::from_millis(5);
-/// Longest pause between two questions.
+/// Maximum backoff.
 const PAUSE_MAX: Duration = Duration::from_millis(250);
 
-/// A pause that doubles each time, up to a bound.
+/// A backoff that doubles after each wait, up to a maximum.
 #[derive(Debug)]
 pub struct Pause {
     next: Duration,
@@ -23,20 +23,20 @@ impl Default for Pause {
 }
 
 impl Pause {
-    /// One that is always so long: for those who ask with many others.
+    /// Returns a constant backoff, for one of many concurrent pollers.
     #[must_use]
     pub const fn steady(pause: Duration) -> Self {
         Self { next: pause, most: pause }
     }
 
-    /// Waits once; the next time twice as long.
+    /// Waits, then doubles the backoff.
     pub async fn wait(&mut self) {
         tokio::time::sleep(self.next).await;
         self.next = (self.next * 2).min(self.most);
     }
 }
 
-/// For whoever does one thing after the other: no more often than once in a `period`.
+/// Returns an interval that ticks at most once per `period`.
 #[must_use]
 pub fn pace(period: Duration) -> Interval {
     let mut pace = tokio::time::interval(period);
@@ -44,18 +44,18 @@ pub fn pace(period: Duration) -> Interval {
     pace
 }
 
-/// Asks until the answer is `Ok`.
+/// Calls `ask` until it returns `Ok`.
 ///
 /// # Panics
-/// When it has not been by `bound`, with the last refusal: what was waited for did not happen.
+/// Panics with `what` and the last error if `bound` elapses first.
 pub async fn until<T, E: std::fmt::Display>(what: &str, bound: Duration, ask: impl AsyncFnMut() -> Result<T, E>) -> T {
     asked(what, bound, ask).await.unwrap_or_else(|why| panic!("{why}"))
 }
 
-/// Asks until the answer is `Ok`.
+/// Calls `ask` until it returns `Ok`.
 ///
 /// # Errors
-/// When it has not been by `bound`: what was waited for, and the last refusal.
+/// A message with `what` and the last error if `bound` elapses first.
 pub async fn asked<T, E: std::fmt::Display>(
     what: &str,
     bound: Duration,
@@ -64,10 +64,10 @@ pub async fn asked<T, E: std::fmt::Display>(
     asked_with(Pause::default(), what, bound, ask).await
 }
 
-/// The same, with another pause between two questions.
+/// Like [`asked`], with another backoff.
 ///
 /// # Errors
-/// As [`asked`].
+/// A message with `what` and the last error if `bound` elapses first.
 pub async fn asked_with<T, E: std::fmt::Display>(
     mut pause: Pause,
     what: &str,

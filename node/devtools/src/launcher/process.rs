@@ -1,4 +1,4 @@
-//! One child process: started, ended hard or softly, frozen, started again.
+//! A child process that can be started, killed, terminated, suspended and restarted.
 
 use std::fs::{File, OpenOptions};
 use std::path::{Path, PathBuf};
@@ -12,11 +12,11 @@ use super::{patience, reaper};
 
 /// Environment variable from which a build with the `mutants` feature reads the offset of business time, in ms.
 pub(crate) const CLOCK_OFFSET_VARIABLE: &str = "MPSS_TEST_CLOCK_OFFSET_MS";
-/// Lines of a log shown when something goes wrong.
+/// Number of log lines in a failure message.
 const LOG_LINES_SHOWN: usize = 40;
 
-/// A program with its arguments that can be started and ended again and again. Signals go to the
-/// child's own number and only while it has not been waited for, so they reach no one else.
+/// A command that can be started and stopped repeatedly. Signals are sent only while the child has not been reaped, so
+/// they cannot reach another process.
 #[derive(Debug)]
 pub struct Process {
     name: String,
@@ -28,7 +28,7 @@ pub struct Process {
 }
 
 impl Process {
-    /// A program with these arguments; everything it prints goes to `log`. Not started yet.
+    /// Creates a process that is not started yet and whose output goes to `log`.
     #[must_use]
     pub fn new(name: &str, program: &Path, arguments: &[&str], log: &Path) -> Self {
         Self {
@@ -48,19 +48,19 @@ impl Process {
         self
     }
 
-    /// Name used in messages.
+    /// Returns its name in messages.
     #[must_use]
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// Starts it.
+    /// Starts the process.
     ///
     /// # Panics
-    /// When it runs already or can not be started.
+    /// Panics if it is already running or cannot be started.
     pub fn start(&self) {
         let mut child = self.lock();
-        assert!(child.is_none(), "{} runs already", self.name);
+        assert!(child.is_none(), "{} is already running", self.name);
         let log = self.open_log();
         let program = &self.program;
         let started = Command::new(program)
@@ -75,18 +75,18 @@ impl Process {
         *child = Some(started);
     }
 
-    /// SIGKILL: it ends at once, in the middle of whatever it does.
+    /// Sends SIGKILL and waits until the process has exited.
     ///
     /// # Panics
-    /// When it does not run.
+    /// Panics if it is not running.
     pub fn kill(&self) {
-        let mut child = self.lock().take().unwrap_or_else(|| panic!("{} does not run", self.name));
-        child.kill().expect("a child of ours can be ended");
-        child.wait().expect("it has ended");
+        let mut child = self.lock().take().unwrap_or_else(|| panic!("{} is not running", self.name));
+        child.kill().expect("a child can be killed");
+        child.wait().expect("the child exits");
         reaper::dead(child.id());
     }
 
-    /// SIGTERM: it is asked to end.
+    /// Sends SIGTERM.
     pub fn terminate(&self) {
         self.signal(Signal::TERM);
     }
@@ -102,33 +102,33 @@ impl Process {
         }
     }
 
-    /// SIGCONT: it goes on.
+    /// Sends SIGCONT.
     pub fn thaw(&self) {
         self.signal(Signal::CONT);
     }
 
-    /// True while it runs.
+    /// Returns `true` while it is running.
     #[must_use]
     pub fn runs(&self) -> bool {
         let mut child = self.lock();
         child.as_mut().is_some_and(|child| child.try_wait().is_ok_and(|ended| ended.is_none()))
     }
 
-    /// Its number in the system, while it runs.
+    /// Returns its process id, until it is reaped.
     #[must_use]
     pub fn pid(&self) -> Option<u32> {
         self.lock().as_ref().map(Child::id)
     }
 
-    /// Waits until it has ended by itself.
+    /// Waits until the process exits by itself.
     ///
     /// # Panics
-    /// When it has not within `bound`.
+    /// Panics if `bound` elapses first.
     pub async fn ended(&self, bound: Duration) -> ExitStatus {
-        let status = patience::until(&format!("{} ends", self.name), bound, async || {
+        let status = patience::until(&format!("{} exits", self.name), bound, async || {
             let mut child = self.lock();
             let running = child.as_mut().ok_or("it was not started")?;
-            running.try_wait().map_err(|_| "it cannot be waited for")?.ok_or("it still runs")
+            running.try_wait().map_err(|_| "it cannot be waited for")?.ok_or("it is still running")
         })
         .await;
         if let Some(child) = self.lock().take() {
@@ -137,13 +137,13 @@ impl Process {
         status
     }
 
-    /// Everything it has printed.
+    /// Returns all its output so far.
     #[must_use]
     pub fn log(&self) -> String {
         std::fs::read(&self.log).map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).unwrap_or_default()
     }
 
-    /// The end of its log, for a failure's message.
+    /// Returns the end of its log, for a failure message.
     #[must_use]
     pub fn log_tail(&self) -> String {
         let log = self.log();
@@ -154,7 +154,7 @@ impl Process {
 
     fn signal(&self, signal: Signal) {
         let child = self.lock();
-        let running = child.as_ref().unwrap_or_else(|| panic!("{} does not run", self.name));
+        let running = child.as_ref().unwrap_or_else(|| panic!("{} is not running", self.name));
         rustix::process::kill_process(Pid::from_child(running), signal).expect("a child of ours can be signalled");
     }
 

@@ -1,9 +1,8 @@
-//! Clean-up of child processes: when this process ends, however it ends, its children end, its file systems are
-//! unmounted and its folders go.
+//! Clean-up after this process, however it exits: kills its children, unmounts its file systems and removes its
+//! directories.
 //!
-//! Statics are never dropped and a killed process drops nothing, so a small shell waits at the other
-//! end of a pipe. The pipe closes with the process; the shell then ends the processes still on its
-//! list, by number, lets go of the mounts and removes the folders.
+//! Statics are never dropped and a killed process drops nothing, so a small shell waits at the other end of a pipe. The
+//! pipe closes when this process exits; the shell then kills the registered process ids, unmounts and removes.
 
 use std::io::Write;
 use std::path::Path;
@@ -48,26 +47,26 @@ static REAPER: LazyLock<Mutex<Reaper>> = LazyLock::new(|| {
 
 fn tell(order: &str) {
     let mut reaper = REAPER.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
-    // A reaper that is gone means that this process is being ended as well.
+    // The write fails only if the shell was killed, and then this process is being killed too.
     let _ = reaper.orders.write_all(order.as_bytes());
 }
 
-/// A process to end when this one ends.
+/// Registers a process to be killed when this one exits.
 pub fn born(pid: u32) {
     tell(&format!("born {pid}\n"));
 }
 
-/// A process that has ended and was waited for; its number may be given to another.
+/// Unregisters a process that has been reaped, whose id may be reused.
 pub fn dead(pid: u32) {
     tell(&format!("dead {pid}\n"));
 }
 
-/// A file system to unmount when this process ends; one that was unmounted before does no harm.
+/// Registers a file system to be unmounted when this process exits. It may be unmounted earlier.
 pub fn mount(path: &Path) {
     tell(&format!("mount {}\n", path.display()));
 }
 
-/// A folder to remove when this process ends.
+/// Registers a directory to be removed when this process exits.
 pub fn folder(path: &Path) {
     tell(&format!("folder {}\n", path.display()));
 }
@@ -79,12 +78,12 @@ mod tests {
 
     use super::SCRIPT;
 
-    /// The children are shells' sleeps: one told dead and one not; only the latter is ended.
+    /// Of three sleeping children, one is unregistered and must survive.
     #[test]
-    fn ends_what_is_left_and_nothing_else() {
+    fn only_registered_processes_are_killed() {
         let sleeper = || Command::new("sleep").arg("60").spawn().expect("sleep starts");
         let (mut left, mut told_dead, mut also_left) = (sleeper(), sleeper(), sleeper());
-        let folder = tempfile::tempdir().expect("a folder").keep();
+        let folder = tempfile::tempdir().expect("a directory").keep();
         let mut shell = Command::new("sh").args(["-c", SCRIPT]).stdin(Stdio::piped()).spawn().expect("sh starts");
         let orders = format!(
             "born {}\nborn {}\nborn {}\nfolder {}\ndead {}\n",
@@ -104,7 +103,7 @@ mod tests {
             }
         }
         assert!(!folder.exists());
-        assert!(told_dead.try_wait().expect("a child").is_none(), "ended although it was told dead");
+        assert!(told_dead.try_wait().expect("a child").is_none(), "killed although it was unregistered");
         told_dead.kill().expect("ours");
         told_dead.wait().expect("ended");
     }

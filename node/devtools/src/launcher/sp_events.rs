@@ -1,5 +1,5 @@
-//! The event feed of the simulated SPs of a nation in one process. A real SP reads `GET /v1/sp/events` with its key; these
-//! have none unless a tester gives them one, so they read the same numbered events from inside a node.
+//! The event feed of the simulated SPs when nodes run on threads. A real SP reads `GET /v1/sp/events` with its key.
+//! Simulated SPs have no key by default, so they read the same numbered events directly from a node.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use mpss_simulators::sp::{EventFeed, EventPage, MoneyEvent, MoneyEventKind};
 
 use super::node::Node;
 
-/// Events read at once.
+/// Maximum number of events per read.
 const PAGE_EVENTS_MAX: usize = 1_000;
 
 /// The event feed of nodes that run on threads.

@@ -1,5 +1,5 @@
-//! One node on threads of its own, inside a process it shares with others. Dropping it kills it: its
-//! runtime is dropped without any clean-up: what was under way is lost, as with a process that is killed.
+//! A node on its own threads of this process. Dropping it drops its runtime without any clean-up, so work in flight is
+//! lost as in a killed process.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -15,9 +15,9 @@ use mpss_runtime::real::{TcpTransport, TokioSpawner};
 use mpss_runtime::{MovableClock, Seams};
 use tokio::sync::{oneshot, watch};
 
-/// Threads of one node. Two, so that a task that holds one for long does not stop heartbeats.
+/// Number of threads per runtime. With two, one long task does not stop heartbeats.
 const THREADS: usize = 2;
-/// After a kill the machine needs a moment until ports and folder locks are free again.
+/// Timeout for a killed node's ports and directory lock to be released.
 const RELEASE_MAX: Duration = Duration::from_secs(10);
 
 /// A node that runs on its own threads.
@@ -29,7 +29,7 @@ pub(super) struct NodeThreads {
     pub(super) context: mpss_core::context::Context,
 }
 
-/// A runtime that may be dropped anywhere, also by whoever gives up waiting for the start of its node.
+/// A runtime that can be dropped anywhere, even in async code that is cancelled while its node starts.
 pub(super) struct Threads(Option<tokio::runtime::Runtime>);
 
 impl Threads {
@@ -53,11 +53,11 @@ impl Drop for Threads {
     }
 }
 
-/// What a node tells of its end: `None` while it runs, then why it must not go on.
+/// The fatal error of a node; `None` while there is none.
 pub(super) type Fatal = watch::Sender<Option<String>>;
 
 impl NodeThreads {
-    /// Starts the node `name` with its configuration file. Reports to `fatal` when it must not go on.
+    /// Starts the node `name` with its configuration file. A later fatal error is sent to `fatal`.
     pub(super) async fn start(
         config: &Path,
         name: &str,
@@ -72,7 +72,7 @@ impl NodeThreads {
         let is_killed = Arc::new(AtomicBool::new(false));
         let was_killed = is_killed.clone();
         runtime.handle().spawn(async move {
-            // The node lives inside this task, so that a kill takes it along with everything else.
+            // This task owns the node, so that a kill drops it with all other tasks.
             let node = match Box::pin(start_when_free(settings, clock)).await {
                 Ok((node, spawner)) => {
                     let _ = told.send(Ok((spawner, node.context().clone())));
@@ -84,13 +84,13 @@ impl NodeThreads {
                 }
             };
             let why = node.wait_fatal().await;
-            // Unlike a process, it dies task by task, and those that are left see the others fail.
+            // Unlike a process, a killed node stops task by task, and the remaining tasks see the others fail.
             if !was_killed.load(Ordering::Acquire) {
-                fatal.send_replace(Some(format!("{label} must not go on: {why}")));
+                fatal.send_replace(Some(format!("{label} stopped with a fatal error: {why}")));
             }
             node.kill();
         });
-        let panicked = Failure::start("its start ended in a panic");
+        let panicked = Failure::start("it panicked during its start");
         match started.await.unwrap_or(Err(panicked)) {
             Ok((spawner, context)) => Ok(Self { runtime, spawner, is_killed, context }),
             Err(failure) => Err(Failure { what: format!("node {name}: {}", failure.what), ..failure }),
@@ -98,7 +98,7 @@ impl NodeThreads {
     }
 }
 
-/// Ends the node as a crash would.
+/// Stops the node as a crash would.
 impl Drop for NodeThreads {
     fn drop(&mut self) {
         self.is_killed.store(true, Ordering::Release);
@@ -118,7 +118,7 @@ async fn start_when_free(settings: Settings, clock: Arc<MovableClock>) -> Result
     }
 }
 
-/// The failure, and whether it is of the kind that passes when a former node has let go.
+/// A start failure, and whether it is transient because a killed node still holds a resource.
 type Refused = (Failure, bool);
 
 fn is_taken(refused: &Refused) -> bool {
@@ -143,7 +143,7 @@ async fn start(settings: Settings, clock: Arc<MovableClock>) -> Result<(Node, Ar
     Ok((node, spawner))
 }
 
-/// Ports and locks of a node that was just killed are let go within moments.
+/// Returns `true` for errors caused by the ports and locks of a node that was just killed.
 fn is_passing(error: &std::io::Error) -> bool {
     use std::io::ErrorKind::{AddrInUse, ResourceBusy, WouldBlock};
     matches!(error.kind(), AddrInUse | ResourceBusy | WouldBlock)

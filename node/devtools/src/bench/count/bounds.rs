@@ -1,4 +1,4 @@
-//! The bounds of the counts, as a file that keeps each change with its reason.
+//! Limits for the per-purchase costs, read from a file that records each change with its reason.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -8,7 +8,7 @@ use serde::Deserialize;
 use crate::bench::latency::figure;
 use crate::command_line::Failure;
 
-/// The table of the file that holds for this program: instructions depend on how it was built.
+/// The table of the file that applies to this binary. Instruction counts depend on the build profile.
 const PROFILE: &str = if cfg!(debug_assertions) { "dev" } else { "release" };
 
 #[derive(Debug, Deserialize)]
@@ -18,7 +18,7 @@ struct Change {
     because: String,
 }
 
-/// By the name of a count, its changes; the last is in force.
+/// The history of each cost's limit, by name. The last entry is the active limit.
 #[derive(Debug, Deserialize)]
 pub(super) struct Bounds(BTreeMap<String, Vec<Change>>);
 
@@ -36,7 +36,7 @@ impl Bounds {
         for (name, changes) in &bounds.0 {
             let mut reasons = BTreeSet::from([""]);
             if !changes.iter().all(|change| reasons.insert(change.because.trim())) {
-                return Err(format!("{profile}.{name}: each bound needs a reason of its own"));
+                return Err(format!("{profile}.{name}: each limit needs its own reason"));
             }
         }
         Ok(bounds)
@@ -46,16 +46,16 @@ impl Bounds {
         Some(self.0.get(name)?.last()?.bound)
     }
 
-    /// Names every count that is above its bound, or has none.
+    /// Fails with one message for each count that exceeds its limit or has none.
     pub(super) fn hold(&self, counts: &[(&str, u64)]) -> Result<(), String> {
         let broken = counts.iter().filter_map(|&(name, count)| match self.of(name) {
             Some(bound) if count <= bound => None,
             Some(bound) => Some(format!(
-                "{PROFILE}.{name}: a purchase takes {}, and may take {}; make it cheaper, or add a bound with its reason",
+                "{PROFILE}.{name}: a purchase takes {}, but the limit is {}; reduce the cost, or add a new limit with its reason",
                 figure(count),
                 figure(bound)
             )),
-            None => Some(format!("{PROFILE}.{name} has no bound")),
+            None => Some(format!("{PROFILE}.{name} has no limit")),
         });
         let broken: Vec<_> = broken.collect();
         if broken.is_empty() { Ok(()) } else { Err(broken.join("\n")) }
@@ -74,11 +74,11 @@ mod tests {
     }
 
     #[test]
-    fn the_last_bound_counts_and_needs_a_reason_of_its_own() {
-        let bounds = raised("orders name their till").expect("sound");
+    fn last_limit_applies_and_needs_its_own_reason() {
+        let bounds = raised("orders name their till").expect("valid");
         assert_eq!(bounds.hold(&[("log_bytes", 90)]), Ok(()));
         assert!(bounds.hold(&[("log_bytes", 91)]).expect_err("above").contains("log_bytes: a purchase takes 91"));
-        assert!(bounds.hold(&[("allocations", 1)]).expect_err("unbounded").contains("allocations has no bound"));
+        assert!(bounds.hold(&[("allocations", 1)]).expect_err("unbounded").contains("allocations has no limit"));
         assert!(raised(" ").is_err() && raised("first").is_err());
     }
 }

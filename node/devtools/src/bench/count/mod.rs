@@ -1,7 +1,7 @@
-//! `mpss bench --count`: what a purchase at the HTTP door costs a leader, with its notice, its text and its way out of memory. Counts hardly depend
-//! on the machine or on its load, so a gate can hold them to bounds.
+//! `mpss bench --count`: the leader's cost of one purchase over HTTP, including its webhook, its SMS and its eviction.
+//! The counts hardly depend on the machine or its load, so CI can enforce limits on them.
 //!
-//! One replica runs alone, twice: under callgrind for instructions and allocations, and by itself, for longer, for bytes.
+//! A single replica runs twice: under callgrind for instructions and allocations, and natively, for longer, for bytes.
 
 use std::path::Path;
 use std::time::Duration;
@@ -25,15 +25,16 @@ mod callgrind;
 const ACCOUNTS: u64 = 256;
 const CONNECTIONS: u32 = 64;
 const SPS: u32 = 4;
-/// Purchases before counting begins: connections are opened, and what is made at first use is made.
+/// Number of purchases before counting starts, which open the connections and trigger lazy initialization.
 const WARM_UP: u64 = 128;
-/// Purchases whose instructions are counted.
+/// Number of purchases whose instructions are counted.
 const COUNTED: u64 = 1_024;
-/// Purchases whose bytes are counted: two whole CDR files, and many of the pieces that the journal's store grows by.
+/// Number of purchases whose bytes are counted: two full CDR files, and many growth steps of the journal store.
 const STORED: u64 = 40_000;
-/// Business time after which what is over has left memory.
+/// Business time after which completed rows have been evicted.
 const OVER: Duration = Duration::from_secs(2 * 3_600);
-/// Callgrind makes a node fifty times slower, and its timers not: nothing may time out, and little may tick.
+/// Callgrind slows a node down fiftyfold, but not its timers. With these settings nothing times out and few timers
+/// fire.
 const PATIENT: [&str; 7] = [
     "replication.heartbeat_ms = 2000",
     "replication.election_min_ms = 6000",
@@ -44,16 +45,16 @@ const PATIENT: [&str; 7] = [
     "outbox.request_deadline_ms = 120000",
 ];
 
-/// What one purchase costs.
+/// The cost of one purchase.
 #[derive(Debug, Clone, Copy, Serialize)]
 struct Counts {
-    /// In user mode, of all threads.
+    /// User-mode instructions of all threads.
     instructions: u64,
-    /// Calls of the allocator for new or more memory.
+    /// Calls that allocate or reallocate memory.
     allocations: u64,
-    /// What the replicated log grows by.
+    /// Growth of the replicated log.
     log_bytes: u64,
-    /// What stays on the disk when the log is gone: the journal and CDR files.
+    /// Growth of the files that outlive the log: the journal and CDR files.
     disk_bytes: u64,
 }
 
@@ -68,7 +69,7 @@ impl Counts {
     }
 }
 
-/// Counts, prints, and holds the counts to their bounds.
+/// Measures and prints the costs, and checks them against their limits.
 pub(super) async fn run(arguments: &BenchArguments, folder: &Path, printer: &mut Printer) -> Result<(), Failure> {
     let bounds = arguments.bounds.as_deref().map(Bounds::read).transpose()?;
     let callgrind = Callgrind::new(folder)?;
@@ -98,7 +99,7 @@ pub(super) async fn run(arguments: &BenchArguments, folder: &Path, printer: &mut
         disk_bytes: after.kept.saturating_sub(before.kept) / STORED,
     };
     printer.heading("One purchase");
-    let mut table = Table::new(&[("", Align::Left), ("counted", Align::Right), ("bound", Align::Right)]);
+    let mut table = Table::new(&[("", Align::Left), ("counted", Align::Right), ("limit", Align::Right)]);
     for (name, count) in counts.named() {
         let bound = bounds.as_ref().and_then(|bounds| bounds.of(name));
         table.row([name.to_owned(), figure(count), bound.map_or_else(|| "·".to_owned(), figure)]);
@@ -110,13 +111,13 @@ pub(super) async fn run(arguments: &BenchArguments, folder: &Path, printer: &mut
     bounds.map_or(Ok(()), |bounds| bounds.hold(&counts.named()).map_err(Failure::check))
 }
 
-/// A province in which purchases can be made.
+/// A province with buyers and products.
 struct Market<'a> {
     bench: Bench<'a>,
     buyers: Vec<Msisdn>,
     shop: Shop,
     key: u64,
-    /// Business time is moved towards it, and never reaches it; with the time that is left.
+    /// The next midnight, which business time approaches but never reaches, and the time that remains until then.
     midnight: (LogTime, Duration),
 }
 
@@ -136,24 +137,24 @@ impl<'a> Market<'a> {
         Ok(market)
     }
 
-    /// Buys so many, and waits until all that follows from them is done.
+    /// Makes this many purchases and waits until their effects are complete and their rows are evicted.
     async fn buy(&mut self, purchases: u64) -> Result<(), Failure> {
         let doors = self.bench.doors().await?;
         let usual = Errand::new(&doors, CONNECTIONS, &self.buyers, &self.shop.products);
         let bought = door::buy(&Errand { purchases_max: purchases, first_key: self.key, ..usual }).await;
         if bought.done.acknowledged != purchases {
-            return Err(Failure::check(format!("not all purchases were taken: {:?}", bought.done.errors)));
+            return Err(Failure::check(format!("not all purchases were accepted: {:?}", bought.done.errors)));
         }
         self.key = bought.next_key;
         self.bench.rest().await?;
         self.midnight.1 -= OVER;
         set_clocks(self.bench.province, self.midnight.0, self.midnight.1).await?;
-        self.bench.until("rows stay in memory", |rows| rows.orders + rows.requests == 0).await?;
+        self.bench.until("rows are not evicted", |rows| rows.orders + rows.requests == 0).await?;
         self.bench.rest().await.map(drop)
     }
 }
 
-/// Bytes in a node's folder.
+/// Sizes of the files in a node's data directory, in bytes.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Stored {
     log: u64,
@@ -169,11 +170,11 @@ pub(super) fn bytes_below(folder: &Path) -> std::io::Result<Stored> {
             let below = bytes_below(&entry.path())?;
             (all.log, all.kept) = (all.log + below.log, all.kept + below.kept);
         } else if name.starts_with("segment-") {
-            // A segment has its whole size in zeros before its first entry.
+            // A segment is preallocated with zeros.
             all.log +=
                 std::fs::read(entry.path())?.iter().rposition(|byte| *byte != 0).map_or(0, |last| last as u64 + 1);
         } else if !name.starts_with("spare-") && !folder.ends_with("snapshots") {
-            // A file that is being put into place may be gone by now.
+            // A temporary file may have been renamed by now.
             all.kept += entry.metadata().map_or(0, |file| file.len());
         }
     }

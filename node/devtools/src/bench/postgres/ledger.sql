@@ -1,6 +1,6 @@
--- The purchase of the bench as an operator would write it for PostgreSQL: one call, one commit. It checks the account, its
--- daily limit and the SP, answers a repeated request id as before, and credits the SP. It has no HTTP, no password, no
--- notice, no text and no charging record. Amounts are in fen.
+-- The purchase of the benchmark as an operator would write it for PostgreSQL: one call, one commit. It checks the account, its
+-- daily limit and the SP, returns the same result for a repeated request id, and credits the SP. It has no HTTP, no password, no
+-- webhook, no SMS and no charging record. Amounts are in fen.
 CREATE TABLE accounts (
     id bigint PRIMARY KEY,
     is_open boolean NOT NULL DEFAULT true,

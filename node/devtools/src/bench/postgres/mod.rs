@@ -1,5 +1,5 @@
-//! The yardstick: the same purchase in PostgreSQL on the same machine, as durable as ours. A commit returns when the primary
-//! and one of two standbys have it on disk. `pgbench` makes the load.
+//! Baseline: the same purchase in PostgreSQL on the same machine, with the same durability. A commit returns when the
+//! primary and one of two standbys have it on disk. `pgbench` generates the load.
 
 use std::net::{Ipv4Addr, TcpListener};
 use std::os::unix::process::CommandExt;
@@ -16,7 +16,7 @@ const PURCHASE: &str = "\\set buyer random(1, :accounts)\n\\set seller random(1,
                         SELECT id FROM buy(to_hex(:request::bigint), :buyer::bigint, :seller::integer, 1);\n";
 /// PostgreSQL refuses to run as root, so root runs it as `nobody`.
 const NOBODY: u32 = 65_534;
-/// So that neither a checkpoint nor a small cache falls into the measurement.
+/// Keeps checkpoints and cache misses out of the measurement.
 const SETTINGS: &str = "-c listen_addresses=127.0.0.1 -c unix_socket_directories= -c shared_buffers=1GB -c max_wal_size=16GB \
                         -c checkpoint_timeout=1h -c wal_keep_size=2GB";
 
@@ -28,10 +28,10 @@ pub(super) struct Postgres {
     pub(super) latency: Latency,
 }
 
-/// Measures in `folder`.
+/// Runs the measurement in `folder`.
 ///
 /// # Errors
-/// Why it could not be measured, such as that it is not installed.
+/// The reason why it could not run, such as that PostgreSQL is not installed.
 pub(super) fn measure(arguments: &BenchArguments, folder: &Path) -> Result<Postgres, String> {
     let mut cluster = Cluster::new(folder)?;
     let (accounts, sps) = (format!("accounts={}", arguments.accounts), format!("sps={}", arguments.sps));
@@ -61,7 +61,8 @@ pub(super) fn measure(arguments: &BenchArguments, folder: &Path) -> Result<Postg
     for entry in std::fs::read_dir(folder).map_err(|error| error.to_string())?.flatten() {
         if entry.file_name().to_string_lossy().starts_with("latency") {
             let lines = std::fs::read_to_string(entry.path()).map_err(|error| error.to_string())?;
-            // Client, number, and µs; a word stands there for one that has failed.
+            // The columns are client, transaction and latency in µs. A failed transaction has a word instead of a
+            // latency.
             lines
                 .lines()
                 .filter_map(|line| line.split(' ').nth(2)?.parse().ok())
@@ -72,18 +73,18 @@ pub(super) fn measure(arguments: &BenchArguments, folder: &Path) -> Result<Postg
     Ok(Postgres { version, per_second: latency.len() / arguments.seconds, latency: Latency::of(&latency) })
 }
 
-/// Servers in one folder; they end with this value.
+/// PostgreSQL servers in one directory. They stop on drop.
 struct Cluster {
     programs: PathBuf,
     folder: PathBuf,
-    /// The primary's.
+    /// The primary's port.
     port: u16,
     started: Vec<&'static str>,
 }
 
 impl Cluster {
     fn new(folder: &Path) -> Result<Self, String> {
-        let programs = programs().ok_or("it is not installed, or without pgbench")?;
+        let programs = programs().ok_or("PostgreSQL or pgbench is not installed")?;
         let failed = |error: std::io::Error| format!("{}: {error}", folder.display());
         std::fs::create_dir_all(folder).map_err(failed)?;
         std::fs::write(folder.join("ledger.sql"), LEDGER).map_err(failed)?;
@@ -100,7 +101,7 @@ impl Cluster {
         self.run("pg_ctl", &["-D", name, "-o", &options, "-l", &format!("{name}.log"), "-w", "start"]).map(drop)
     }
 
-    /// Runs one of its programs to its end; gives what it has printed.
+    /// Runs a PostgreSQL binary to completion and returns its output.
     fn run(&self, program: &str, arguments: &[&str]) -> Result<String, String> {
         let mut command = Command::new(self.programs.join(program));
         command.args(arguments).current_dir(&self.folder).stdin(Stdio::null()).env_clear();
@@ -122,13 +123,13 @@ impl Cluster {
 impl Drop for Cluster {
     fn drop(&mut self) {
         for name in &self.started {
-            // One that did not start needs no end.
+            // This fails for a server that did not start.
             let _ = self.run("pg_ctl", &["-D", name, "-m", "immediate", "stop"]);
         }
     }
 }
 
-/// The folder that has all of its programs: one of `PATH`, or where Debian puts them.
+/// Returns the directory with all required binaries: one on `PATH`, or Debian's.
 fn programs() -> Option<PathBuf> {
     let debian = std::fs::read_dir("/usr/lib/postgresql")
         .into_iter()

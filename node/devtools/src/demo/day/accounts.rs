@@ -1,9 +1,9 @@
-//! Accounts are opened and money comes in.
+//! Account opening and top-ups.
 
 use crate::command_line::Failure;
 use crate::demo::stage::Stage;
 
-/// Opening balance of each further subscriber, in fen.
+/// Opening balance of each concurrent buyer, in fen.
 const CROWD_CASH: i128 = 10_000;
 
 pub(super) async fn open(stage: &mut Stage<'_>) -> Result<(), Failure> {

@@ -1,4 +1,4 @@
-//! An SP asks by itself, signed, and the subscriber answers by text.
+//! An SP sends signed charge requests, which the subscriber confirms by SMS.
 
 use std::time::{Duration, Instant};
 
@@ -15,14 +15,14 @@ use crate::demo::stage::{Bought, Product, Stage};
 
 /// The SP's name at the simulator.
 const SP: &str = "metro";
-/// Name of the SP.
+/// The SP's display name.
 const NAME: &str = "广州地铁";
-/// Timeout for a text or an order.
+/// Timeout for an SMS or an order.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// Charges that a subscriber agrees to, and does not; and what the SP reads of them.
+/// The subscriber confirms one charge and declines another; then the SP reads its events.
 pub(super) async fn charges(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Failure> {
-    stage.scene("二次确认", "Purchase confirmation: an SP asks for a payment, the subscriber confirms by text");
+    stage.scene("二次确认", "Purchase confirmation: an SP requests a payment, the subscriber confirms by SMS");
     let metro = shelf.metro.clone();
     if !give_key(stage, &metro).await? {
         return Ok(());
@@ -33,7 +33,7 @@ pub(super) async fn charges(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), 
     events(stage).await
 }
 
-/// A key of the SP's own, known to the province and to the simulated SP.
+/// Registers a signing key for the SP with the province and with the simulator.
 async fn give_key(stage: &mut Stage<'_>, product: &Product) -> Result<bool, Failure> {
     let (doors, secret) = (stage.doors(product.place), pepper());
     let key = json!({ "key_id": "demo", "algorithm": "hmac-sha256", "secret": secret });
@@ -45,7 +45,7 @@ async fn give_key(stage: &mut Stage<'_>, product: &Product) -> Result<bool, Fail
     Ok(stage.must(NAME, "knows its key", known).is_some())
 }
 
-/// What the SP asks of a node, and what it is answered: the status of that answer, and its body.
+/// Makes the simulated SP send a request to a node. Returns the status and the body of the response.
 async fn asks(stage: &mut Stage<'_>, method: &str, path: &str, body: Value) -> Result<(u64, Value), Failure> {
     let node = stage.doors(province(44)).remove(0);
     let request_id = stage.caller.key();
@@ -62,12 +62,12 @@ async fn charge(stage: &mut Stage<'_>, product: &Product, rider: &Person, word: 
     let before = code(stage, rider, None).await?;
     let (status, asked) = asks(stage, "POST", "/v1/sp/charges", body).await?;
     if status != 201 || asked["status"] != "awaiting_confirmation" {
-        stage.bad(NAME, format!("asks for {}: {status} {asked}", yuan(product.price)));
+        stage.bad(NAME, format!("requests {}: {status} {asked}", yuan(product.price)));
         return Ok(());
     }
     let order = Bought { id: asked["order_id"].as_str().unwrap_or_default().to_owned(), place: product.place };
     let Some(code) = next_code(stage, rider, before).await? else {
-        stage.bad(&who, "was not asked by text");
+        stage.bad(&who, "received no confirmation request by SMS");
         return Ok(());
     };
     let path = format!("/simulator/sms/{}/words", rider.msisdn);
@@ -76,22 +76,22 @@ async fn charge(stage: &mut Stage<'_>, product: &Product, rider: &Person, word: 
     let (becomes, moved) = if word == 'Y' { ("delivered", -product.price) } else { ("declined", 0) };
     let settled = settled(stage, &order, becomes).await?;
     if settled.text("status") != becomes {
-        stage.bad(&who, format!("answers {word}: must be {becomes}, and is {settled}"));
+        stage.bad(&who, format!("replies {word}: must be {becomes}, and is {settled}"));
         return Ok(());
     }
-    // Asked, and told what came of it.
+    // One SMS requests the confirmation, and one reports the result.
     stage.moved(rider.msisdn, moved, 2);
-    let asked = format!("is asked by {NAME} for {}", yuan(product.price));
+    let asked = format!("is charged by {NAME} with {}", yuan(product.price));
     if word == 'Y' {
         stage.orders.push(order);
-        stage.good(&who, &format!("{asked}, texts Y and the code: paid, delivered"), Some(moved), begun.elapsed());
+        stage.good(&who, &format!("{asked}, replies Y and the code: paid, delivered"), Some(moved), begun.elapsed());
     } else {
-        stage.good(&who, &format!("{asked}, texts N and the code: declined"), Some(0), begun.elapsed());
+        stage.good(&who, &format!("{asked}, replies N and the code: declined"), Some(0), begun.elapsed());
     }
     Ok(())
 }
 
-/// The code of the newest text that asks, when there is one that is not `before`.
+/// Returns the code in the newest confirmation request, unless it is `before`.
 async fn code(stage: &Stage<'_>, rider: &Person, before: Option<&str>) -> Result<Option<String>, Failure> {
     let path = format!("/simulator/sms/{}", rider.msisdn);
     let inbox = stage.caller.get(&[stage.nation.sms_url()], &path).await?;
@@ -111,7 +111,7 @@ async fn next_code(stage: &Stage<'_>, rider: &Person, before: Option<String>) ->
     }
 }
 
-/// The order once it is so, or as it is when that takes too long.
+/// Returns the order once it has `status`, or as it is after the timeout.
 async fn settled(stage: &Stage<'_>, order: &Bought, status: &str) -> Result<Response, Failure> {
     let end = Instant::now() + PATIENCE;
     loop {
@@ -122,11 +122,11 @@ async fn settled(stage: &Stage<'_>, order: &Bought, status: &str) -> Result<Resp
     }
 }
 
-/// The SP reads what has happened to its orders: 1, 2, 3 … and nothing left out.
+/// The SP reads its event feed, which must be numbered from 1 without gaps.
 async fn events(stage: &mut Stage<'_>) -> Result<(), Failure> {
     let begun = Instant::now();
     let (mut read, mut last) = (Vec::new(), 0);
-    // A node's answer ends before what it does not have yet: one reads on behind the last number.
+    // A page ends at the last event that the node has, so the SP continues after the last number it has read.
     while begun.elapsed() < PATIENCE && (last == 0 || (read.len() as u64) < last) {
         let path = format!("/v1/sp/events?after={}", read.last().copied().unwrap_or_default());
         let (status, page) = asks(stage, "GET", &path, json!(null)).await?;
@@ -139,7 +139,7 @@ async fn events(stage: &mut Stage<'_>) -> Result<(), Failure> {
         read.extend(events.filter_map(|event| event["number"].as_u64()));
     }
     if last > 0 && read.iter().copied().eq(1..=last) {
-        let what = format!("reads by number what happened to its orders: 1 to {last}, none left out");
+        let what = format!("reads its order events: 1 to {last}, no gaps");
         stage.good(NAME, &what, None, begun.elapsed());
     } else {
         stage.bad(NAME, format!("reads its events: {read:?} of {last}"));

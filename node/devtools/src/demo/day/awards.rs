@@ -1,4 +1,4 @@
-//! A bet wins: the prize comes out of the SP's pool, once.
+//! A winning bet is paid once from the SP's prize pool.
 
 use mpss_api_types::{endpoints, yuan};
 use serde_json::json;

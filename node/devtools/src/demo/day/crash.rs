@@ -1,5 +1,5 @@
-//! The leader of a province is killed in the middle of a stream of purchases. Buyers send the same
-//! request again until they are answered; afterwards every acknowledged purchase is there, none twice.
+//! The leader of a province is killed during a stream of purchases. Buyers retry until they get a response; afterwards
+//! every acknowledged purchase exists exactly once.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,15 +16,15 @@ use crate::demo::cast::Person;
 use crate::demo::nation::{LOOK_MAX, LOOK_PAUSE};
 use crate::demo::stage::{Bought, Purchase, Stage};
 
-/// Purchases of each buyer.
+/// Number of purchases per buyer.
 const ROUNDS: usize = 15;
-/// Purchases acknowledged before the leader is killed.
+/// Number of acknowledged purchases before the leader is killed.
 const BEFORE_THE_KILL: usize = 40;
-/// People do not buy faster than this.
+/// Interval between two purchases of a buyer.
 const PACE: Duration = Duration::from_millis(60);
 /// Timeout for the killed replica to catch up.
 const CATCH_UP_MAX: Duration = Duration::from_secs(30);
-/// Orders looked up at once.
+/// Number of orders read concurrently.
 const LOOKS_AT_ONCE: usize = 8;
 
 pub(super) async fn leader_killed(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Failure> {
@@ -48,7 +48,7 @@ pub(super) async fn leader_killed(stage: &mut Stage<'_>, shelf: &Shelf) -> Resul
             tokio::spawn(buyer.buys())
         })
         .collect();
-    // An error means every buyer has given up; their answers say why.
+    // An error means that every buyer has failed; their results give the reason.
     let _ = reach.wait_for(|reached| *reached).await;
     leader.kill();
     let killed = Instant::now();
@@ -68,18 +68,18 @@ pub(super) async fn leader_killed(stage: &mut Stage<'_>, shelf: &Shelf) -> Resul
         match buyer.await {
             Ok(Ok(bought)) => answers.extend(bought),
             Ok(Err(failure)) => stage.bad("广东", failure.what),
-            Err(panic) => stage.bad("广东", format!("a buyer ended: {panic}")),
+            Err(panic) => stage.bad("广东", format!("a buyer panicked: {panic}")),
         }
     }
     told_of_the_stream(stage, &answers);
     let restarted = Instant::now();
     stage.nation.restart(&leader).await?;
     caught_up(stage, &leader.url(), &successor.url()).await?;
-    stage.good("广东", &format!("{} started again and caught up", leader.name()), None, restarted.elapsed());
+    stage.good("广东", &format!("{} restarted and caught up", leader.name()), None, restarted.elapsed());
     all_there_none_twice(stage, shelf, &answers).await
 }
 
-/// Someone of the crowd.
+/// One of the concurrent buyers.
 struct Buyer {
     caller: Client,
     person: Person,
@@ -90,11 +90,11 @@ struct Buyer {
 }
 
 impl Buyer {
-    /// Buys again and again; each purchase has its own request id, kept over all tries.
+    /// Makes `ROUNDS` purchases. Each has its own idempotency key, which its retries reuse.
     async fn buys(mut self) -> Result<Vec<(Person, Response)>, Failure> {
         let mut bought = Vec::new();
         for round in 0..ROUNDS {
-            // Any node will do; each time another is asked first.
+            // Each purchase starts at another node.
             let doors = self.doors.len();
             self.doors.rotate_left(round % doors);
             let answer = self.caller.send(&self.doors, &self.request).await?;
@@ -117,7 +117,7 @@ fn told_of_the_stream(stage: &mut Stage<'_>, answers: &[(Person, Response)]) {
     let longest = answers.iter().map(|(_, answer)| answer.elapsed).max().unwrap_or_default();
     let retried = answers.iter().filter(|(_, answer)| answer.attempts > 1).count();
     let what = format!(
-        "{} purchases of {} buyers acknowledged, {retried} sent again; longest wait",
+        "{} purchases of {} buyers acknowledged, {retried} retried; longest wait",
         answers.len() - refused.len(),
         buyers.len()
     );
@@ -126,7 +126,7 @@ fn told_of_the_stream(stage: &mut Stage<'_>, answers: &[(Person, Response)]) {
     }
 }
 
-/// Waits until the restarted replica has applied what its leader has.
+/// Waits until the restarted replica has applied as much as its leader.
 async fn caught_up(stage: &mut Stage<'_>, restarted: &str, leader: &str) -> Result<(), Failure> {
     let give_up = Instant::now() + CATCH_UP_MAX;
     loop {
@@ -159,7 +159,7 @@ async fn all_there_none_twice(
         let id = answer.text("order_id").to_owned();
         stage.moved(person.msisdn, -shelf.lottery.price, 1);
         if !ids.insert(id.clone()) {
-            stage.bad(&Stage::who(person), format!("order {id} was answered to two requests"));
+            stage.bad(&Stage::who(person), format!("order {id} was returned for two requests"));
         }
     }
     let orders: Vec<_> = ids.into_iter().map(|id| Bought { id, place }).collect();

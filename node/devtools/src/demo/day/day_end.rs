@@ -1,4 +1,5 @@
-//! Midnight: every province checks its day, the national platform nets, and each gets its certificate.
+//! Day-end close: every province checks its day, the national platform nets the positions, and each province gets a
+//! certificate.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -13,14 +14,13 @@ use crate::demo::stage::Stage;
 
 /// Timeout of the whole close.
 const CLOSE_MAX: Duration = Duration::from_secs(60);
-/// A close that has found disagreements is over when nothing has changed for so long.
+/// A close with disagreements counts as finished when nothing has changed for this long.
 const STILL: Duration = Duration::from_secs(2);
 
-/// Moves the clock, so nothing of the day can follow it.
+/// Advances the clock past midnight, so this must be the last scenario of the day.
 pub(crate) async fn play(stage: &mut Stage<'_>) -> Result<(), Failure> {
     let national = stage.doors(ProvinceId::NATIONAL);
     let days = stage.caller.get(&national, "/v1/accounting/days").await?;
-    // A nation that is held to an older state version keeps no accounts.
     let Some(day) = days.body["days"][0]["day"].as_str().and_then(|day| day.parse::<BusinessDay>().ok()) else {
         return Ok(());
     };
@@ -64,7 +64,7 @@ pub(crate) async fn play(stage: &mut Stage<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The day in each province, once all are certified or the close has come to a halt.
+/// Returns the accounting day of each province, once all are certified or the close has stalled.
 async fn closed(stage: &Stage<'_>, day: BusinessDay) -> Result<BTreeMap<ProvinceId, Value>, Failure> {
     let (begun, mut changed, mut before) = (Instant::now(), Instant::now(), BTreeMap::new());
     loop {
@@ -86,7 +86,7 @@ async fn closed(stage: &Stage<'_>, day: BusinessDay) -> Result<BTreeMap<Province
     }
 }
 
-/// Says why a province has no certificate, with every id that the close has named.
+/// Reports why a province has no certificate, with every id that the close names.
 fn tell_open(stage: &mut Stage<'_>, province: ProvinceId, told: &Value) {
     let (who, text) = (name(province), |value: &Value| value.as_str().unwrap_or_default().to_owned());
     for check in each(&told["checks"]).filter(|check| check["ok"] == false) {

@@ -1,4 +1,4 @@
-//! SPs are admitted; their goods are uploaded, reviewed by someone else, and put on sale.
+//! SP admission, and the upload, review and publication of products.
 
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ struct Offer {
     delivery_deadline_ms: u32,
 }
 
-/// How the simulated SP `late-kitchen` must not answer in time, in ms.
+/// Delivery deadline of the simulated SP `late-kitchen`, which never responds, in ms.
 const SHORT_DEADLINE_MS: u32 = 1_500;
 const USUAL_DEADLINE_MS: u32 = 30_000;
 
@@ -84,7 +84,7 @@ async fn put_on_sale(stage: &mut Stage<'_>, offer: &Offer) -> Result<Option<Prod
     took += admitted.elapsed;
     let Some(admitted) = stage.must(offer.sp_name, "is admitted", admitted) else { return Ok(None) };
     let account = payout_account::enter(&stage.caller, &doors, admitted.text("sp_id")).await?;
-    if stage.must(offer.sp_name, "names its bank account", account).is_none() {
+    if stage.must(offer.sp_name, "sets its bank account", account).is_none() {
         return Ok(None);
     }
     let mut body =

@@ -1,5 +1,4 @@
-//! The scripted day. One file for each kind of scene; the order of scenes and steps is always the
-//! same.
+//! The scripted day, with one file per kind of scenario. Scenarios and steps always run in the same order.
 
 use super::stage::Stage;
 use crate::command_line::Failure;
@@ -18,11 +17,11 @@ mod returns;
 mod shelf;
 mod upp;
 
-/// Plays all scenes. What does not come out as it must is told by the stage; an error ends the play
-/// because nothing sensible can follow.
+/// Runs all scenarios. The runner records unexpected results; an error ends the day, because later steps depend on the
+/// failed one.
 pub(crate) async fn play(stage: &mut Stage<'_>) -> Result<(), Failure> {
     let Some(shelf) = goods::set_up(stage).await? else {
-        return Err(Failure::check("the goods could not be put on sale, so nothing can be bought"));
+        return Err(Failure::check("the products could not be published, so nothing can be bought"));
     };
     accounts::open(stage).await?;
     purchases::local(stage, &shelf).await?;

@@ -1,4 +1,4 @@
-//! Accounts whose money is outside: the phone bill at the ISMP, bank cards in both modes of banks.
+//! Externally funded accounts: the phone bill at the ISMP, and bank cards in both funding modes.
 
 use std::time::{Duration, Instant};
 
@@ -12,12 +12,12 @@ use crate::demo::nation::LOOK_PAUSE;
 use crate::demo::stage::{Purchase, Stage};
 use crate::launcher::Secret;
 
-/// Timeout for a text.
+/// Timeout for an SMS.
 const TEXT_MAX: Duration = Duration::from_secs(20);
 /// Timeout for the bank to capture its holds.
 const TAKEN_MAX: Duration = Duration::from_secs(20);
 
-/// The phone bill pays: reserved and confirmed at the ISMP.
+/// A purchase is charged to the phone bill: reserved, then confirmed at the ISMP.
 pub(super) async fn phone_bill(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Failure> {
     stage.scene("通信账户", "Communication account: charged to the phone bill by the ISMP");
     let local = stage.cast.local.clone();
@@ -27,23 +27,23 @@ pub(super) async fn phone_bill(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(
     let opened = stage.caller.send(&doors, &request).await?;
     let Some(opened) = stage.must(&who, "opens a communication account", opened) else { return Ok(()) };
     stage.moved(local.msisdn, 0, 1);
-    stage.good(&who, "opens a communication account; the ISMP says the line is in service", None, opened.elapsed);
+    stage.good(&who, "opens a communication account; the ISMP confirms that the line is in service", None, opened.elapsed);
 
     let before = outside(stage, &local, "ismp", "credit_fen").await?;
     stage.buys(&local, Purchase::of(&shelf.lottery, 3).from("communication")).await?;
     taken(stage, &local, "ismp", "credit_fen", before, 3 * shelf.lottery.price).await
 }
 
-/// Bound from the bank's side; one bank takes at once, the other holds first.
+/// The bank binds two cards: one is debited at once, the other is held and captured on delivery.
 pub(super) async fn bank(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Failure> {
-    stage.scene("银行账户", "Bank accounts: bound by the bank, confirmed by text; ISO 8583 to the bank");
+    stage.scene("银行账户", "Bank accounts: bound by the bank, confirmed by SMS; ISO 8583 to the bank");
     let (traveller, careful) = (stage.cast.traveller.clone(), stage.cast.careful.clone());
     if bind(stage, &traveller, "real_time", "real time").await? {
         let before = outside(stage, &traveller, "bank", "balance_fen").await?;
         stage.buys(&traveller, Purchase::of(&shelf.lounge, 1).from("bank")).await?;
         taken(stage, &traveller, "bank", "balance_fen", before, shelf.lounge.price).await?;
     }
-    if bind(stage, &careful, "pre_freeze", "hold first, take on delivery").await? {
+    if bind(stage, &careful, "pre_freeze", "hold, then capture").await? {
         let before = outside(stage, &careful, "bank", "balance_fen").await?;
         stage.buys(&careful, Purchase::of(&shelf.phone_card, 2).from("bank").asked_at(province(51))).await?;
         taken(stage, &careful, "bank", "balance_fen", before, 2 * shelf.phone_card.price).await?;
@@ -51,7 +51,7 @@ pub(super) async fn bank(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Fai
     Ok(())
 }
 
-/// The bank asks, the subscriber confirms with the code of the text.
+/// The bank requests a binding, and the subscriber confirms it with the code from the SMS.
 async fn bind(stage: &mut Stage<'_>, person: &Person, mode: &str, told: &str) -> Result<bool, Failure> {
     const PATH: &str = "/v1/bank/bindings";
     let (who, doors) = (Stage::who(person), stage.doors(person.home));
@@ -72,14 +72,14 @@ async fn bind(stage: &mut Stage<'_>, person: &Person, mode: &str, told: &str) ->
     if stage.must(&who, "confirms the card", confirmed).is_none() {
         return Ok(false);
     }
-    // The code, and that it is open.
+    // One SMS has the code, and one reports the new account.
     stage.moved(person.msisdn, 0, 2);
-    let what = format!("a bank binds card ****{} ({told}); confirmed with the code of the text", &token[15..]);
+    let what = format!("a bank binds card ****{} ({told}); confirmed with the SMS code", &token[15..]);
     stage.good(&who, &what, None, begun.elapsed());
     Ok(true)
 }
 
-/// The code of the text that asks for a confirmation.
+/// Returns the code from the confirmation SMS.
 async fn code_of(stage: &mut Stage<'_>, person: &Person) -> Result<Option<String>, Failure> {
     let path = format!("/simulator/sms/{}", person.msisdn);
     let begun = Instant::now();
@@ -94,19 +94,19 @@ async fn code_of(stage: &mut Stage<'_>, person: &Person) -> Result<Option<String
             return Ok(code);
         }
         if begun.elapsed() > TEXT_MAX {
-            stage.bad(&Stage::who(person), format!("no text with a code came: {texts}"));
+            stage.bad(&Stage::who(person), format!("no SMS with a code arrived: {texts}"));
             return Ok(None);
         }
         tokio::time::sleep(LOOK_PAUSE).await;
     }
 }
 
-/// Card token that the bank issues for this person: 19 digits.
+/// Returns the 19-digit card token that the bank issues for this subscriber.
 fn token_of(person: &Person) -> String {
     format!("62{:0>17}", person.msisdn.number())
 }
 
-/// A figure of the system that holds the money, in fen.
+/// Reads an amount from the external system that holds the money, in fen.
 async fn outside(stage: &mut Stage<'_>, person: &Person, whose: &str, name: &str) -> Result<i128, Failure> {
     let path = match whose {
         "ismp" => format!("/simulator/ismp/lines/{}", person.msisdn),
@@ -117,7 +117,7 @@ async fn outside(stage: &mut Stage<'_>, person: &Person, whose: &str, name: &str
     Ok(answer.body[name].as_i64().unwrap_or_default().into())
 }
 
-/// Whoever has the money must have taken so much of it.
+/// Checks that the external system has debited `cost` fen.
 async fn taken(
     stage: &mut Stage<'_>,
     person: &Person,
@@ -135,10 +135,10 @@ async fn taken(
             stage.good(who, &what, None, begun.elapsed());
             return Ok(());
         }
-        // What was held is taken after the delivery.
+        // A hold is captured only after the delivery.
         if begun.elapsed() > TAKEN_MAX {
             let what =
-                format!("must have taken {} of {} and has {} → {}", yuan(cost), person.name, yuan(before), yuan(now));
+                format!("must have debited {} from {}, but has {} → {}", yuan(cost), person.name, yuan(before), yuan(now));
             stage.bad(who, what);
             return Ok(());
         }

@@ -14,7 +14,7 @@ use crate::demo::stage::{Bought, Purchase, Stage};
 /// Timeout for a transfer to be credited.
 const ARRIVAL_MAX: Duration = Duration::from_secs(10);
 
-/// For the province's own subscribers only.
+/// A local product is sold only to the province's own subscribers.
 pub(super) async fn local(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Failure> {
     stage.scene("本地购买", "Local purchase: for the province's own subscribers");
     let (local, traveller) = (stage.cast.local.clone(), stage.cast.traveller.clone());
@@ -22,7 +22,7 @@ pub(super) async fn local(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Fa
     stage.may_not_buy(&traveller, Purchase::of(&shelf.lottery, 2), "not_visible").await
 }
 
-/// For visitors only; debited at home.
+/// A roaming product is sold only to visitors, who are debited in their home province.
 pub(super) async fn roaming(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<Option<Bought>, Failure> {
     stage.scene("漫游购买", "Roaming purchase: for visitors, debited at home");
     let (local, traveller) = (stage.cast.local.clone(), stage.cast.traveller.clone());
@@ -30,9 +30,10 @@ pub(super) async fn roaming(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<Opti
     stage.buys(&traveller, Purchase::of(&shelf.lounge, 1)).await
 }
 
-/// For everyone, asked for at one's own province. Returns the order of the one who will freeze.
+/// A national product is sold to every subscriber through their own province. Returns the order of the subscriber who
+/// later freezes the account.
 pub(super) async fn national(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<Option<Bought>, Failure> {
-    stage.scene("全国购买", "National purchase: taken by the national platform, debited at home");
+    stage.scene("全国购买", "National purchase: accepted by the national platform, debited at home");
     let (traveller, local, careful) =
         (stage.cast.traveller.clone(), stage.cast.local.clone(), stage.cast.careful.clone());
     let card = Purchase::of(&shelf.phone_card, 1);
@@ -41,7 +42,7 @@ pub(super) async fn national(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<Opt
     stage.buys(&careful, card.asked_at(province(51))).await
 }
 
-/// From phone to phone, from one province to another.
+/// A transfer between subscribers of two provinces.
 pub(super) async fn transfer(stage: &mut Stage<'_>) -> Result<(), Failure> {
     const AMOUNT: i128 = 2_500;
     stage.scene("手机转账", "Transfer between provinces");
@@ -67,11 +68,11 @@ pub(super) async fn transfer(stage: &mut Stage<'_>) -> Result<(), Failure> {
     stage.moved(payer.msisdn, -AMOUNT, 1);
     stage.moved(payee.msisdn, AMOUNT, 1);
     let to = format!("sends {} to {} in {}", payee.name, payee.msisdn, payee.home.name_zh());
-    stage.good(&who, &format!("{to}: taken here, credited there, both told"), Some(-AMOUNT), begun.elapsed());
+    stage.good(&who, &format!("{to}: debited here, credited there, both notified"), Some(-AMOUNT), begun.elapsed());
     visible_goods(stage).await
 }
 
-/// The catalogue says the same as the purchases did.
+/// The catalogue must show the same visibility as the purchases did.
 async fn visible_goods(stage: &mut Stage<'_>) -> Result<(), Failure> {
     let guangdong: ProvinceId = province(44);
     let doors = stage.doors(guangdong);
@@ -81,7 +82,7 @@ async fn visible_goods(stage: &mut Stage<'_>) -> Result<(), Failure> {
     ] {
         let answer = stage.caller.send(&doors, &endpoints::catalogue(&person.msisdn.to_string())).await?;
         let who = Stage::who(&person);
-        let Some(answer) = stage.must(&who, "looks at the catalogue", answer) else { continue };
+        let Some(answer) = stage.must(&who, "views the catalogue", answer) else { continue };
         let products = answer.body["products"].as_array().cloned().unwrap_or_default();
         let shown: Vec<&str> = products.iter().filter_map(|product| product["title"].as_str()).collect();
         if shown.contains(&must) && shown.contains(&"全国话费卡") && !shown.contains(&must_not) {

@@ -1,4 +1,4 @@
-//! One decline for each common reason. Nothing moves in any of them, which the books show at the end.
+//! One refusal for each common reason. None moves money, which the final reconciliation confirms.
 
 use mpss_api_types::endpoints;
 
@@ -7,7 +7,7 @@ use crate::command_line::Failure;
 use crate::demo::cast::{Person, WRONG_PASSWORD};
 use crate::demo::stage::{Purchase, Stage};
 
-/// Wrong passwords in a day that lock.
+/// Number of wrong passwords per day that locks the password.
 const FAILURES_MAX: usize = 5;
 
 pub(super) async fn play(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Failure> {
@@ -38,7 +38,7 @@ async fn wrong_passwords(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Fai
         let what = format!("tries 体彩大乐透, wrong password {time} of {FAILURES_MAX}");
         stage.refused(&who, &what, "wrong_password", &answer);
     }
-    // The fifth locks, and the subscriber is told.
+    // The fifth failure locks the password, which is reported by SMS.
     stage.moved(forgetful.msisdn, 0, 1);
     let answer = stage.tries(forgetful.msisdn, purchase).await?;
     stage.refused(&who, "tries 体彩大乐透, right password", "password_locked", &answer);
@@ -54,7 +54,7 @@ async fn suspended_sp(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Failur
     stage.may_not_buy(&local, Purchase::of(&shelf.closed_shop, 1), "sp_suspended").await
 }
 
-/// The same request id: the same answer again for the same content, a refusal for other content.
+/// A repeated idempotency key replays the response for the same content and is refused for other content.
 async fn same_request_twice(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Failure> {
     let local = stage.cast.local.clone();
     let (who, doors, key) = (Stage::who(&local), stage.doors(shelf.lottery.place), stage.caller.key());

@@ -1,4 +1,4 @@
-//! Money that comes back: goods not delivered, a partial refund, and a refund into a frozen account.
+//! Reversals and refunds: undelivered products, a partial refund, and a refund to a frozen account.
 
 use mpss_api_types::{endpoints, yuan};
 use serde_json::json;
@@ -8,13 +8,13 @@ use crate::command_line::Failure;
 use crate::demo::cast::{PASSWORD, Person};
 use crate::demo::stage::{Bought, Purchase, Stage};
 
-/// An SP that refuses and one that stays silent: both reversed.
+/// One SP refuses to deliver and one does not respond; both orders are reversed.
 pub(super) async fn not_delivered(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Failure> {
-    stage.scene("冲正", "Reversal: the SP refuses to deliver, or stays silent until its deadline");
+    stage.scene("冲正", "Reversal: the SP refuses to deliver, or does not respond before its deadline");
     let local = stage.cast.local.clone();
     stage.buys_and_gets(&local, Purchase::of(&shelf.cinema, 1), "reversed").await?;
     stage.buys_and_gets(&local, Purchase::of(&shelf.night_snack, 1), "reversed").await?;
-    // Back again, the SP learns that the order it was silent about is void.
+    // Once it responds again, the SP receives the reversal of its order.
     let (simulator, path) = (stage.nation.sp_url(), format!("/simulator/sps/{}", stage.of_day("late-kitchen")));
     let answer = stage.caller.put(std::slice::from_ref(&simulator), &path, &json!({ "mode": "accepts" })).await?;
     stage.must("深夜食堂", "is back", answer);
@@ -69,7 +69,7 @@ pub(super) async fn refund(
     Ok(())
 }
 
-/// A frozen account takes no part in new transactions; money that must come back still lands.
+/// A frozen account cannot pay, but refunds are still credited to it.
 pub(super) async fn frozen_account(stage: &mut Stage<'_>, shelf: &Shelf, card: Option<Bought>) -> Result<(), Failure> {
     stage.scene("账户冻结", "Frozen account: no debits, but refunds are still credited");
     let careful = stage.cast.careful.clone();
@@ -85,9 +85,9 @@ pub(super) async fn frozen_account(stage: &mut Stage<'_>, shelf: &Shelf, card: O
         refund(stage, &careful, &order, shelf.phone_card.price, "refunded").await?;
     }
     let answer = stage.caller.send(&doors, &endpoints::unfreeze_account(&account, PASSWORD)).await?;
-    let Some(answer) = stage.must(&who, "thaws the account", answer) else { return Ok(()) };
+    let Some(answer) = stage.must(&who, "unfreezes the account", answer) else { return Ok(()) };
     stage.moved(careful.msisdn, 0, 1);
-    stage.good(&who, "thaws the account", None, answer.elapsed);
+    stage.good(&who, "unfreezes the account", None, answer.elapsed);
     stage.buys(&careful, purchase).await?;
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! The products that the scenes buy.
+//! The products that the scenarios buy.
 
 use mpss_domain::ProvinceId;
 
@@ -12,7 +12,7 @@ pub(crate) struct Shelf {
     pub(crate) lounge: Product,
     /// Guangdong; its SP refuses every order.
     pub(crate) cinema: Product,
-    /// Guangdong; its SP never answers.
+    /// Guangdong; its SP never responds.
     pub(crate) night_snack: Product,
     /// Guangdong; its SP will be suspended.
     pub(crate) closed_shop: Product,
@@ -24,11 +24,11 @@ pub(crate) struct Shelf {
     pub(crate) metro: Product,
     /// Guangdong: tickets for a theatre.
     pub(crate) play: Product,
-    /// The national platform, for everyone.
+    /// The national platform, for all subscribers.
     pub(crate) phone_card: Product,
 }
 
-/// A province of the demo.
+/// Returns the province with this code.
 pub(super) fn province(code: u8) -> ProvinceId {
     ProvinceId::new(code).expect("a province of the demo")
 }

@@ -1,5 +1,5 @@
-//! Orders of the unified payment platform (统一支付平台, UPP): it asks the national platform, the payer's home pays, and
-//! the UPP's own SPs deliver, or do not.
+//! Orders of the unified payment platform (统一支付平台, UPP). It calls the national platform, the payer's home
+//! province pays, and the UPP's own SPs deliver or refuse.
 
 use std::time::{Duration, Instant};
 
@@ -13,13 +13,13 @@ use crate::demo::nation::LOOK_PAUSE;
 use crate::demo::stage::Stage;
 
 const UPP: &str = "统一支付平台";
-/// Amount of the UPP's order, in fen.
+/// Amounts of the UPP's orders, in fen.
 const FLIGHT: i128 = 2_600;
 const HOTEL: i128 = 1_800;
 /// Timeout for a delivery confirmation.
 const WORD_MAX: Duration = Duration::from_secs(20);
 
-/// One order that is delivered and confirmed, one whose SP refuses and that the UPP reverses.
+/// One order is delivered and confirmed; the SP of another refuses, and the UPP reverses it.
 pub(super) async fn orders(stage: &mut Stage<'_>) -> Result<(), Failure> {
     stage.scene(UPP, "Orders of the unified payment platform: paid at home, delivered by its own SPs");
     let payer = stage.cast.traveller.clone();
@@ -33,7 +33,7 @@ pub(super) async fn orders(stage: &mut Stage<'_>) -> Result<(), Failure> {
         stage.moved(payer.msisdn, HOTEL, 1);
         comes_to(stage, &payer, &hotel, ("reversed", told, Some(HOTEL))).await?;
         let late = asks(stage, &hotel, "payment", payment(payer.msisdn, "酒店", HOTEL)).await?;
-        stage.refused(UPP, &format!("asks for {hotel} once more"), "already_reversed", &late);
+        stage.refused(UPP, &format!("requests {hotel} again"), "already_reversed", &late);
     }
     Ok(())
 }
@@ -45,7 +45,7 @@ fn payment(msisdn: Msisdn, title: &str, fen: i128) -> Value {
     })
 }
 
-/// Has the UPP ask for something; what the national platform said to it.
+/// Makes the UPP send a request, and returns the national platform's response.
 async fn asks(stage: &Stage<'_>, number: &str, verb: &str, body: Value) -> Result<Response, Failure> {
     run(stage, number, verb, &json!({ "body": body })).await
 }
@@ -59,7 +59,7 @@ async fn run(stage: &Stage<'_>, number: &str, verb: &str, errand: &Value) -> Res
     Ok(answer)
 }
 
-/// An order is paid at once, out of a virtual account.
+/// Pays an order from a virtual account, which must succeed at once.
 async fn paid(
     stage: &mut Stage<'_>,
     payer: &Person,
@@ -81,7 +81,7 @@ async fn paid(
     Ok(true)
 }
 
-/// The UPP's word of an order comes, and it is so then.
+/// Waits until the UPP has reported the delivery result and the order has `status`.
 async fn comes_to(
     stage: &mut Stage<'_>,
     payer: &Person,

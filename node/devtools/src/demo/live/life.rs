@@ -1,4 +1,4 @@
-//! People of the scripted day go on buying, one purchase after the other.
+//! Background purchases by the subscribers of the scripted day, one at a time.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use super::Shared;
 use super::shop::Ware;
 use crate::launcher::Cluster;
 
-/// Pause between two purchases.
+/// Interval between two purchases.
 const PACE: Duration = Duration::from_millis(1_800);
 /// Amount of a top-up, in fen.
 const TOP_UP: i128 = 20_000;
@@ -25,18 +25,18 @@ pub(super) struct Deal {
     pub(super) title: &'static str,
     /// Price in fen.
     pub(super) fen: i128,
-    /// Why it was refused; `None` when it was paid.
+    /// The reason for the refusal; `None` if the purchase was paid.
     pub(super) refused: Option<String>,
     pub(super) took: Duration,
 }
 
-/// Buys without end. A purchase that nobody answers is told like any other that was refused.
+/// Buys forever. A purchase without a response is shown like a refused one.
 pub(super) async fn go_on(cluster: Arc<Cluster>, cast: Cast, wares: Vec<Ware>, caller: Client, view: Shared) {
     let (visitors, locals) = (vec![cast.traveller, cast.payee], cast.crowd);
     for turn in 0_usize.. {
         let Some(ware) = wares.get(turn % wares.len().max(1)) else { return };
         let buyers = if ware.for_visitors { &visitors } else { &locals };
-        // Each buyer comes to each ware in the course of time.
+        // Over time, each buyer buys each product.
         let buyer = &buyers[turn / wares.len() % buyers.len()];
         let deal = buys(&cluster, &caller, buyer, ware).await;
         view.lock().add(deal);
@@ -60,7 +60,7 @@ async fn buys(cluster: &Cluster, caller: &Client, buyer: &Person, ware: &Ware) -
     Deal { who: buyer.name, home: buyer.home, place: ware.place, title: ware.title, fen: ware.price, refused, took }
 }
 
-/// Cash at an agent. When it does not come about the purchase says so.
+/// Tops up in cash at an agent. A failure shows in the next purchase.
 async fn top_up(cluster: &Cluster, caller: &Client, buyer: &Person) {
     let doors = cluster.urls(buyer.home);
     let Ok(subscriber) = caller.call(&doors, &endpoints::subscriber(&buyer.msisdn.to_string())).await else { return };

@@ -1,11 +1,11 @@
-//! The country that `mpss demo` leaves running: the scripted day is behind it, goods are on sale, people go on buying, and
-//! one page lets whoever started it be a subscriber, a merchant, the reviewer or the operator.
+//! The live demo that follows the scripted day. Purchases continue in the background, and one page signs the user in as
+//! a subscriber, a merchant, the reviewer or the operator.
 //!
 //! ```text
-//!  life   purchases of the people of the day ─┐
-//!  watch  who leads, what the books say ──────┼─▶ View ─▶ page ─▶ browser
-//!  stay   kills a leader when asked ──────────┘     ▲        │ signs in at the portals
-//!                                                   └────────┘
+//!  background purchases ──────────────┐
+//!  leaders and ledger checks ─────────┼─▶ View ─▶ page ─▶ browser
+//!  kills a leader on request ─────────┘     ▲        │ signs in at the portals
+//!                                           └────────┘
 //! ```
 
 use std::collections::{BTreeMap, VecDeque};
@@ -29,23 +29,23 @@ mod page;
 mod shop;
 mod watch;
 
-/// Purchases shown at once.
+/// Number of purchases shown.
 const DEALS_SHOWN: usize = 10;
-/// How long a leader that was killed stays away.
+/// Downtime of a killed leader.
 const AWAY: Duration = Duration::from_secs(10);
 
-/// What the page shows; the tasks of this module write it.
+/// The data of the page, written by the tasks of this module.
 #[derive(Default)]
 pub(super) struct View {
     /// By province code.
     groups: BTreeMap<ProvinceId, watch::Group>,
-    /// What is wrong with the books; empty while they balance.
+    /// Ledger violations; empty while the ledgers balance.
     wrong: Vec<String>,
     /// Newest first.
     deals: VecDeque<life::Deal>,
-    /// Fen, by the province that sold and the one that was debited.
+    /// Turnover in fen, by selling province and debited province.
     flows: BTreeMap<(ProvinceId, ProvinceId), i128>,
-    /// What became of the leader that was killed last.
+    /// The latest failover.
     news: Option<News>,
 }
 
@@ -59,7 +59,7 @@ impl View {
     }
 }
 
-/// A leader that was killed, and who leads instead.
+/// A failover: the killed leader and its successor.
 #[derive(Debug, Clone)]
 struct News {
     killed: String,
@@ -69,7 +69,7 @@ struct News {
 
 pub(super) type Shared = Arc<Mutex<View>>;
 
-/// Keeps the nation running until the program is told to stop.
+/// Runs the live demo until a stop signal arrives.
 pub(super) async fn stay(
     nation: Nation,
     cast: &Cast,
@@ -92,7 +92,7 @@ pub(super) async fn stay(
         tokio::spawn(watch::look_on(nation.cluster.clone(), view.clone())),
     ];
     printer.heading(format!("Open http://{address}/"));
-    printer.line("  Be a subscriber, a merchant, the reviewer or the operator; watch the country; kill a leader.");
+    printer.line("  Be a subscriber, a merchant, the reviewer or the operator; watch the cluster; kill a leader.");
     printer.line(format!("  Data and logs are in {}. Ctrl-C ends it.", nation.dir().display()));
 
     let result = keep(&nation, &view, &mut asked, stop).await;
@@ -103,7 +103,7 @@ pub(super) async fn stay(
     result
 }
 
-/// Waits for the end, and kills the leader of Guangdong whenever the page asks for it.
+/// Kills the leader of Guangdong whenever the page requests it, until a stop signal or a fatal error.
 async fn keep(
     nation: &Nation,
     view: &Shared,

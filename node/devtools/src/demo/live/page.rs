@@ -1,5 +1,5 @@
-//! The demo's page: who one can be, and the country as it is now. It signs people in at the portals by their own forms and
-//! hands the browser the cookies: all of it is one host.
+//! The demo's start page: the available roles and the current state of the cluster. It signs in through the portals'
+//! own forms and passes the cookies to the browser, which works because all run on one host.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
@@ -26,9 +26,9 @@ use crate::launcher::Cluster;
 #[derive(Clone)]
 pub(super) struct Site {
     cluster: Arc<Cluster>,
-    /// Names and numbers of the subscribers one can be, one after the other.
+    /// Names and numbers of the subscribers that the user can sign in as, in order of preference.
     subscribers: Arc<[(&'static str, String)]>,
-    /// Place in `subscribers` of the first who can still sign in.
+    /// Index in `subscribers` of the first one who can still sign in.
     subscriber: Arc<AtomicUsize>,
     view: Shared,
     kills: mpsc::Sender<()>,
@@ -41,20 +41,20 @@ pub(super) struct Site {
 struct Start {
     zh: bool,
     subscriber: (&'static str, String),
-    /// Names of those who can not sign in any more, because somebody changed or locked their payment passwords.
+    /// Names of the subscribers who can no longer sign in because their payment password was changed or locked.
     shut_out: Vec<&'static str>,
     password: &'static str,
     handset: String,
     groups: Vec<(String, watch::Group)>,
     deals: Vec<Row>,
     places: Vec<String>,
-    /// By selling province: its name, and what was debited in each province.
+    /// For each selling province: its name, and the amount debited in each home province.
     flows: Vec<(String, Vec<String>)>,
     wrong: Vec<String>,
     news: Option<News>,
 }
 
-/// A purchase, in words.
+/// A purchase, formatted for the page.
 struct Row {
     who: String,
     what: &'static str,
@@ -67,9 +67,9 @@ struct Row {
 
 /// A sign-in that failed.
 struct Unable {
-    /// A portal has judged name and password, and refused them.
+    /// Whether a portal rejected the credentials.
     refused: bool,
-    /// In English, for the page that tells of it.
+    /// The reason, in English.
     why: String,
 }
 
@@ -80,7 +80,7 @@ impl From<String> for Unable {
 }
 
 impl Start {
-    /// The sentence in the page's language.
+    /// Returns the text in the page's language.
     fn t<'a>(&self, zh: &'a str, en: &'a str) -> &'a str {
         if self.zh { zh } else { en }
     }
@@ -149,7 +149,8 @@ impl Site {
         }
     }
 
-    /// Signs in the first subscriber whose payment password still holds: visitors may change it, or lock it for the day.
+    /// Signs in the first subscriber whose payment password still works. A user of the demo may have changed or locked
+    /// it.
     async fn signs_in_subscriber(&self) -> Result<Response, String> {
         let mut why = String::new();
         for (place, (_, msisdn)) in self.subscribers.iter().enumerate().skip(self.subscriber.load(Relaxed)) {
@@ -165,7 +166,7 @@ impl Site {
         Err(why)
     }
 
-    /// Signs somebody in at a portal of Guangdong, as a browser does: the form's page, then the form.
+    /// Signs in at a portal of Guangdong as a browser would: loads the form, then submits it.
     async fn signs_in(
         &self,
         urls: fn(&Cluster, ProvinceId) -> Vec<String>,
@@ -192,14 +193,14 @@ impl Site {
         let jar = named.collect::<Vec<_>>().join("; ");
         let text = page.text().await.map_err(told)?;
         let token = text.split("name=\"form_token\" value=\"").nth(1).and_then(|rest| rest.split('"').next());
-        let token = token.ok_or_else(|| "the portal has no form to sign in".to_owned())?;
+        let token = token.ok_or_else(|| "the portal has no sign-in form".to_owned())?;
         let all = fields.iter().copied().chain([("form_token", token)]);
         let body: Vec<_> = all.map(|(name, value)| format!("{name}={}", encoded(value))).collect();
         let form = self.http.post(&url).header(COOKIE, jar).header(CONTENT_TYPE, "application/x-www-form-urlencoded");
         let answer = form.body(body.join("&")).send().await.map_err(told)?;
         let Some(next) = answer.headers().get(LOCATION).and_then(|next| next.to_str().ok()) else {
             let status = answer.status();
-            return Err(Unable { refused: status.is_client_error(), why: format!("the portal answers {status}") });
+            return Err(Unable { refused: status.is_client_error(), why: format!("the portal responds with {status}") });
         };
         let mut response = StatusCode::SEE_OTHER.into_response();
         let next = HeaderValue::from_str(&format!("{portal}{next}")).map_err(|error| error.to_string())?;
@@ -238,7 +239,7 @@ async fn be(State(site): State<Site>, Path(who): Path<String>) -> Response {
 }
 
 async fn kill(State(site): State<Site>) -> Response {
-    // Whoever presses twice has killed one.
+    // A second click while a kill is pending has no effect.
     let _ = site.kills.try_send(());
     (StatusCode::SEE_OTHER, [(LOCATION, "/")]).into_response()
 }

@@ -1,4 +1,5 @@
-//! The merchant whose person signs in at the demo: goods with small prices, so that people can buy all day.
+//! Products of the merchant that the demo's user can sign in as. They are cheap, so that purchases can continue all
+//! day.
 
 use mpss_api_types::{Client, ProductRequest, yuan};
 use mpss_domain::ProvinceId;
@@ -7,7 +8,7 @@ use super::super::nation::{Nation, SP_PROVINCE};
 use crate::command_line::Failure;
 use crate::products::put_on_sale;
 
-/// Something that people go on buying.
+/// A product that the background purchases buy.
 #[derive(Debug, Clone)]
 pub(super) struct Ware {
     pub(super) id: String,
@@ -16,11 +17,11 @@ pub(super) struct Ware {
     pub(super) place: ProvinceId,
     /// Price in fen.
     pub(super) price: i128,
-    /// Only visitors buy it.
+    /// Whether only visitors can buy it.
     pub(super) for_visitors: bool,
 }
 
-/// Puts the merchant's goods on sale.
+/// Publishes the merchant's products.
 pub(super) async fn open(nation: &Nation, caller: &Client) -> Result<Vec<Ware>, Failure> {
     let place = ProvinceId::new(SP_PROVINCE).expect("a province of the demo");
     let Some(sp) = nation.portal_sp() else { return Ok(Vec::new()) };

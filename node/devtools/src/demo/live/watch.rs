@@ -1,4 +1,4 @@
-//! Looks at all nodes: who leads each province, who is away, and whether the books balance.
+//! Polls all nodes for the leader of each province, the nodes that are down, and ledger violations.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -6,12 +6,13 @@ use std::time::Duration;
 use super::Shared;
 use crate::launcher::{Cluster, Ledgers};
 
-/// Pause between two looks.
+/// Polling interval.
 const PAUSE: Duration = Duration::from_millis(1_000);
-/// Looks in a row that must find the same difference: provinces are read one after the other, while money moves.
+/// Number of consecutive polls that must find a clearing difference before it is shown, because money moves between the
+/// reads.
 const LOOKS: u32 = 5;
 
-/// A province's group, as it was seen last.
+/// A province's group at the latest poll.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Group {
     /// Each node: its name, its URL, and whether it runs.
@@ -20,7 +21,7 @@ pub(super) struct Group {
     pub(super) leader: Option<String>,
 }
 
-/// Looks without end.
+/// Polls forever.
 pub(super) async fn look_on(cluster: Arc<Cluster>, view: Shared) {
     let mut differs = 0;
     loop {
