@@ -319,18 +319,18 @@ def flawed(sp, not_passed, others, timeout=60, **options):
 
 
 FLAWED = [
-    flawed(SkipsSignatureCheck, cases("forged", FORGERY_CASES), "told-accepted told-again asked-charge"),
-    flawed(SkipsDigestCheck, ["forged-body"], "told-accepted forged-unsigned forged-key forged-no-digest"),
+    flawed(SkipsSignatureCheck, cases("forged", FORGERY_CASES), "webhook-accepted webhook-resent request-charge"),
+    flawed(SkipsDigestCheck, ["forged-body"], "webhook-accepted forged-unsigned forged-key forged-no-digest"),
     flawed(
         RetriesWithNewRequestId,
-        cases("asked", "answer-lost not-now over-a-crash refund"),
-        "told-accepted asked-charge asked-signed",
+        cases("request", "response-lost deferred node-crash refund"),
+        "webhook-accepted request-charge request-signed",
     ),
-    flawed(ReusesNonce, ["asked-nonces"], "told-accepted asked-charge", either={"asked-answer-lost", "asked-not-now"}),
-    flawed(TrustsOneKey, ["told-next-key"], "told-accepted told-again asked-charge"),
-    flawed(RejectsUnknownMembers, ["told-unknown-members"], "told-accepted told-several told-cancel"),
+    flawed(ReusesNonce, ["request-nonces"], "webhook-accepted request-charge", either={"request-response-lost", "request-deferred"}),
+    flawed(TrustsOneKey, ["webhook-next-key"], "webhook-accepted webhook-resent request-charge"),
+    flawed(RejectsUnknownMembers, ["webhook-unknown-members"], "webhook-accepted webhook-several webhook-cancel"),
     # The suite waits for this flaw until its timeout.
-    flawed(IgnoresEvents, ["asked-events"], "told-accepted asked-charge", timeout=15, result="not_shown"),
+    flawed(IgnoresEvents, ["request-events"], "webhook-accepted request-charge", timeout=15, result="not_shown"),
 ]
 
 

@@ -1,6 +1,6 @@
-//! Everything that reads bytes from a disk, a wire or a file a person wrote, each as one function
-//! that may refuse and must never panic. `mpss-fuzz` searches them with libFuzzer; `tests/decoders.rs`
-//! runs them over the committed seeds and random damage in every build.
+//! Fuzz targets: every decoder of bytes from disk, network or hand-written files. A decoder may reject its input but
+//! must not panic. `mpss-fuzz` runs them under libFuzzer; `tests/decoders.rs` runs them on the committed seeds and
+//! random mutations in every build.
 
 use std::path::{Path, PathBuf};
 
@@ -8,17 +8,16 @@ use mpss_routing::{plan_file, wire};
 
 use crate::seeded::Seeded;
 
-/// One reader of bytes.
+/// A fuzz target.
 #[derive(Debug, Clone, Copy)]
 pub struct Decoder {
-    /// Its name; also the folder of its seeds.
+    /// Name of the target and of its seed directory.
     pub name: &'static str,
-    /// Reads. True when the bytes were understood; panics when an understood value does not survive
-    /// being written and read again.
+    /// Returns `true` if the input was decoded. Panics if a decoded value does not survive a round trip.
     pub understands: fn(&[u8]) -> bool,
 }
 
-/// All of them.
+/// All fuzz targets.
 pub const ALL: &[Decoder] = &[
     Decoder { name: "number_plan", understands: number_plan },
     Decoder { name: "portability", understands: portability },
@@ -36,29 +35,29 @@ pub const ALL: &[Decoder] = &[
     Decoder { name: "snapshot_head", understands: mpss_cluster::fuzz::snapshot_head },
 ];
 
-/// The decoder with this name.
+/// Returns the decoder with this name.
 #[must_use]
 pub fn by_name(name: &str) -> Option<&'static Decoder> {
     ALL.iter().find(|decoder| decoder.name == name)
 }
 
-/// Seed folder of a decoder.
+/// Returns the seed directory of a decoder.
 #[must_use]
 pub fn seed_folder(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("seeds").join(name)
 }
 
-/// All seeds of a decoder, by file name.
+/// Returns all seeds of a decoder, sorted by file name.
 ///
 /// # Panics
-/// When they can not be read: they are part of the project.
+/// Panics if they cannot be read.
 #[must_use]
 pub fn seeds(name: &str) -> Vec<(String, Vec<u8>)> {
     let folder = seed_folder(name);
     let entries = std::fs::read_dir(&folder).unwrap_or_else(|error| panic!("{}: {error}", folder.display()));
     let mut seeds: Vec<_> = entries
         .map(|entry| {
-            let path = entry.expect("a readable folder").path();
+            let path = entry.expect("a readable directory").path();
             let bytes = std::fs::read(&path).expect("a readable seed");
             (path.file_name().expect("a name").to_string_lossy().into_owned(), bytes)
         })
@@ -67,7 +66,7 @@ pub fn seeds(name: &str) -> Vec<(String, Vec<u8>)> {
     seeds
 }
 
-/// `bytes`, damaged: a few bits, bytes or pieces changed, cut, repeated or swapped.
+/// Returns `bytes` with a few random mutations: flipped bits, and changed, removed, repeated or inserted bytes.
 #[must_use]
 pub fn damaged(bytes: &[u8], seeded: &mut Seeded) -> Vec<u8> {
     const TELLING: &[&[u8]] = &[
@@ -106,7 +105,7 @@ pub fn damaged(bytes: &[u8], seeded: &mut Seeded) -> Vec<u8> {
 fn number_plan(bytes: &[u8]) -> bool {
     let Ok(plan) = plan_file::parse_plan_bytes(bytes, 7) else { return false };
     let again = plan_file::parse_plan(&plan_file::render_plan(&plan), 7);
-    assert_eq!(again.as_ref(), Ok(&plan), "a plan that was read is read again");
+    assert_eq!(again.as_ref(), Ok(&plan), "the plan survives a round trip");
     true
 }
 
@@ -114,7 +113,7 @@ fn portability(bytes: &[u8]) -> bool {
     static PLAN: std::sync::LazyLock<mpss_domain::NumberPlan> = std::sync::LazyLock::new(mpss_routing::national_plan);
     let Ok(ported) = plan_file::parse_portability_bytes(bytes, &PLAN) else { return false };
     let again = plan_file::parse_portability(&plan_file::render_portability(&ported), &PLAN);
-    assert_eq!(again.as_ref(), Ok(&ported), "overrides that were read are read again");
+    assert_eq!(again.as_ref(), Ok(&ported), "the overrides survive a round trip");
     true
 }
 
@@ -127,7 +126,7 @@ fn peer_messages(bytes: &[u8]) -> bool {
         assert_eq!(
             wire::decode::<T>(&wire::encode(&message)).as_ref(),
             Ok(&message),
-            "a message that was read is read again"
+            "the message survives a round trip"
         );
         true
     }

@@ -1,4 +1,4 @@
-//! Workload for rolling restarts: a shop that is bought at while the nodes below it end and come back.
+//! Workload for rolling restarts: continuous purchases while nodes stop and start.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -12,10 +12,10 @@ use crate::{number_table, patience};
 
 /// Concurrent buyers.
 const BUYERS: usize = 8;
-/// How often each of them buys, at most: the door slows down who asks more often.
+/// Minimum interval between a buyer's purchases, to stay below the rate limit.
 const PACE: Duration = Duration::from_millis(60);
 
-/// A product and who buys it, all of Guangdong.
+/// A product and its buyers, all in Guangdong.
 #[derive(Debug)]
 pub struct Shop {
     /// Id of the product.
@@ -24,7 +24,7 @@ pub struct Shop {
     pub buyers: Vec<String>,
 }
 
-/// Opens a shop of its own for one play.
+/// Creates an SP, a product and buyers for one scenario.
 pub async fn open_shop(trade: Trade<'_>, name: &str, title: &str) -> Shop {
     let sp = trade.admit_sp("44", name).await;
     let product = trade.publish("44", &Goods::new(&sp, title, "local", 100)).await;
@@ -35,18 +35,17 @@ pub async fn open_shop(trade: Trade<'_>, name: &str, title: &str) -> Shop {
     Shop { product, buyers }
 }
 
-/// Waits until so many purchases more were acknowledged.
+/// Waits until `more` additional purchases are acknowledged.
 pub async fn bought(trade: Trade<'_>, more: usize) {
     let from = trade.record.rows().orders.len();
-    patience::until("purchases go on", TIMEOUT, async || {
+    patience::until("purchases continue", TIMEOUT, async || {
         let is = trade.record.rows().orders.len() - from;
         if is >= more { Ok(()) } else { Err(format!("{is} of {more}")) }
     })
     .await;
 }
 
-/// Buys until told to stop, each purchase at one node and once more at another when the first has no
-/// answer or says to wait; what failed all the same.
+/// Buys until `stop` is set, retrying each purchase once at another node, and returns the failures.
 pub async fn buy_with_one_retry(trade: Trade<'_>, shop: &Shop, name: &str, stop: &AtomicBool) -> Vec<String> {
     let urls = trade.country.urls("44");
     let clients: Vec<_> = shop.buyers.iter().map(|_| trade.country.client().clone()).collect();
@@ -78,7 +77,7 @@ pub async fn buy_with_one_retry(trade: Trade<'_>, shop: &Shop, name: &str, stop:
     futures::future::join_all(buying).await.into_iter().flatten().collect()
 }
 
-/// One retry, at another node, when the first try has no answer or is told to wait.
+/// Sends a request, and retries once at another node after a transport error or a retryable response.
 async fn try_twice(client: &Client, urls: &[String], ask: &Request) -> Result<Response, String> {
     let mut failures = Vec::new();
     for url in urls.iter().take(2) {

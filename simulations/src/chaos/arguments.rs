@@ -8,42 +8,42 @@ use super::fault::Fault;
 use super::run::{ChaosPlan, run};
 use crate::processes::program;
 
-/// Strike real processes: kills, stops, a bad network, full and failing disks; then check what callers saw
+/// Inject faults into real processes (kills, stops, network faults, full and failing disks) and check the results
 ///
-/// Starts every replica as a process of `mpss`, with a proxy on every link between two of them, strikes
-/// them as the seed says while callers buy, and checks afterwards that nothing acknowledged is lost or done
-/// twice, books and clearing hold, replicas agree, every order is final, a request made again has the same
-/// answer, and no answer lies behind what was acknowledged before. Exit code 0: all as it must be; 1: a
-/// violation; 2: the run says nothing, because something went wrong or a fault was never seen to hit.
+/// Starts every replica as an `mpss` process, with a proxy on every link, and injects faults on a schedule given by the
+/// seed while clients buy. Afterwards it checks that no acknowledged request is lost or applied twice, ledgers and
+/// clearing balance, replicas agree, every order is final, a repeated request gets the same response, and no read is
+/// stale. Exit code 0: passed; 1: a violation; 2: inconclusive, because the run failed or a fault had no observed
+/// effect.
 ///
-/// Disks are filled and syncs fail on file systems and processes of the run's own, which takes root.
+/// Disk and sync faults affect only the run's own file systems and processes, and need root.
 #[derive(Debug, Clone, Parser)]
 #[command(name = "mpss-chaos", version)]
 pub struct Arguments {
-    /// The seed of every choice: what is struck, when, how and for how long, and what callers do
+    /// Seed of the fault schedule and the workload
     #[arg(long, default_value_t = 1)]
     pub seed: u64,
-    /// How long faults strike, in seconds; up to three times as long while one of them was not yet seen to hit
+    /// Duration of fault injection, in seconds; extended up to three times while a fault has had no observed effect
     #[arg(long, default_value_t = 120)]
     pub seconds: u64,
-    /// Provinces, by code; the national platform is always there
+    /// Provinces, by code; the national platform is always included
     #[arg(long, default_value = "11,44")]
     pub provinces: String,
-    /// Replicas of each: 1, 3 or 5
+    /// Replicas per province: 1, 3 or 5
     #[arg(long, default_value_t = 3)]
     pub replicas: u64,
-    /// What strikes: kill, stop (SIGSTOP for 0.3 to 8 s), cut (links refused, held, reset), delay (and
-    /// throttle), disk-full (needs root), sync-error (needs root and strace)
+    /// Faults to inject: kill, stop (SIGSTOP for 0.3 to 8 s), cut (links refused, held, reset), delay (and throttle),
+    /// disk-full (needs root), sync-error (needs root and strace)
     #[arg(long, default_value = "kill,stop,cut,delay,disk-full,sync-error")]
     pub faults: String,
-    /// Folder for settings, data and logs, which must be empty; they stay there. Data on small disks
-    /// (disk-full) goes all the same. Without it everything goes
+    /// Empty directory for settings, data and logs, which are kept (except data on the small disks of disk-full);
+    /// defaults to a temporary directory
     #[arg(long, value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
     /// Write the report to this file, as JSON
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
-    /// The program to strike; `mpss` beside this one, else the first on PATH, when not given
+    /// The binary under test; defaults to `mpss` next to this binary, else the first on PATH
     #[arg(long, value_name = "PATH")]
     pub mpss: Option<PathBuf>,
 }
@@ -58,10 +58,10 @@ impl Arguments {
         for code in self.provinces.split(',').map(str::trim) {
             let known = code.parse().ok().and_then(mpss_domain::ProvinceId::new);
             if known.is_none_or(|province| province.is_national()) {
-                return Err(format!("--provinces: {code:?} is no province's code"));
+                return Err(format!("--provinces: {code:?} is not a province code"));
             }
             if provinces.iter().any(|other| other == code) {
-                return Err(format!("--provinces: {code} is there twice"));
+                return Err(format!("--provinces: {code} is listed twice"));
             }
             provinces.push(code.to_owned());
         }
@@ -74,7 +74,7 @@ impl Arguments {
         if let Some(dir) = &self.data_dir {
             let is_used = std::fs::read_dir(dir).is_ok_and(|mut entries| entries.next().is_some());
             if is_used || dir.is_file() {
-                return Err(format!("--data-dir {}: must be an empty folder, or none yet", dir.display()));
+                return Err(format!("--data-dir {}: must be empty or not exist", dir.display()));
             }
         }
         Ok(ChaosPlan {
@@ -117,7 +117,7 @@ fn absolute(path: &Path) -> Result<PathBuf, String> {
 ///
 /// # Errors
 /// If the run itself fails, which does not count as a pass.
-#[expect(clippy::print_stdout, reason = "what the command is for")]
+#[expect(clippy::print_stdout, reason = "the command prints its report")]
 pub fn command(arguments: &Arguments) -> Result<u8, String> {
     let report = run(&arguments.plan()?)?;
     print!("{}", report.told());

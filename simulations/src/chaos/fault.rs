@@ -47,7 +47,7 @@ impl Fault {
             let fault = Self::ALL.into_iter().find(|fault| fault.name() == word);
             let fault = fault.ok_or_else(|| format!("--faults: {word:?} is none of {}", known()))?;
             if faults.contains(&fault) {
-                return Err(format!("--faults: {word} is there twice"));
+                return Err(format!("--faults: {word} is listed twice"));
             }
             faults.push(fault);
         }
@@ -151,7 +151,7 @@ impl Blow {
             Self::StopLeader => "stop leader",
             Self::CutOneWay => "cut one way",
             Self::CutBothWays => "cut both ways",
-            Self::HoldAnswers => "hold answers",
+            Self::HoldAnswers => "hold responses",
             Self::HoldAll => "hold all",
             Self::Reset => "reset connections",
             Self::Delay => "delay",
@@ -193,7 +193,7 @@ mod tests {
         }
         assert_eq!(Fault::list("stop, kill"), Ok(vec![Fault::Kill, Fault::Stop]));
         assert!(Fault::list("kill,quake").expect_err("no fault").contains("\"quake\" is none of kill, stop"));
-        assert!(Fault::list("kill,kill").expect_err("twice").contains("kill is there twice"));
+        assert!(Fault::list("kill,kill").expect_err("twice").contains("kill is listed twice"));
         assert!(Fault::list("").is_err());
     }
 }

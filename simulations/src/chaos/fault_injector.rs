@@ -268,7 +268,7 @@ impl FaultInjector<'_> {
         self.pause(lasts).await;
         let quarantined = count_quarantined(&node) - quarantined_before;
         if quarantined > 0 {
-            let what = format!("{} put {quarantined} folders aside because its disk had no room", node.name());
+            let what = format!("{} quarantined {quarantined} directories because its disk was full", node.name());
             self.report_violation(&node, NO_DAMAGE, what);
         }
         let seen = mentions(&node, NO_SPACE) - seen_before;
@@ -317,7 +317,7 @@ impl FaultInjector<'_> {
         let nth = 1 + strike.dice / 2 % SYNCS_BEFORE_MAX;
         let injection = Injection::attach(pid, nth, &log).await?;
         let failed = patience::asked(&format!("a sync of {} fails", node.name()), SYNC_TIMEOUT, async || {
-            if injection.injected() > 0 { Ok(()) } else { Err("none was asked for") }
+            if injection.injected() > 0 { Ok(()) } else { Err("no sync was attempted") }
         })
         .await;
         if failed.is_err() {

@@ -165,7 +165,7 @@ pub fn line(event: &Event) -> Line {
         Outcome::Done { at, balance, again } => {
             let at = at.as_ref().map(|(province, index)| format!(" at {province}/{index}")).unwrap_or_default();
             let balance = balance.as_ref().map(|balance| format!(", balance {balance}")).unwrap_or_default();
-            format!("done{at}{balance}{}", if *again { ", told before" } else { "" })
+            format!("done{at}{balance}{}", if *again { ", replayed" } else { "" })
         }
         Outcome::Refused(code) => format!("refused {code}"),
         Outcome::Unknown(why) => format!("unknown: {why}"),

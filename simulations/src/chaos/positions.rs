@@ -52,7 +52,7 @@ fn check_order(events: &[Event], province: &str, observed: &mut [Observation<'_>
         let Some(known) = ended_before.checked_sub(1).map(|last| &observed[furthest[last]]) else { continue };
         if this.index < known.index {
             let what = format!(
-                "{} of {} stands at {province}/{}, and {} of {} was told {province}/{} before it was asked",
+                "{} of {} is at {province}/{}, but {} of {} had returned {province}/{} before it started",
                 this.event.flow, this.event.about, this.index, known.event.flow, known.event.about, known.index
             );
             let mut around = history::around(events, this.event.begun, this.event.ended);

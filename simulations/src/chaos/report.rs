@@ -131,14 +131,14 @@ impl ChaosReport {
     pub fn judge(&mut self) {
         for (name, Struck { dealt, hit }) in &self.blows {
             if *hit == 0 {
-                let what = if *dealt == 0 { "was never dealt" } else { "was dealt and never seen to hit" };
+                let what = if *dealt == 0 { "was never injected" } else { "had no observed effect" };
                 self.inconclusive.push(format!("{name} {what}; --seconds gives it more time"));
             }
         }
         for (what, count) in [
             ("order was acknowledged", self.checked.orders),
             ("position was compared", self.checked.positions),
-            ("request was made again", self.checked.repeated),
+            ("request was repeated", self.checked.repeated),
         ] {
             if count == 0 {
                 self.inconclusive.push(format!("no {what}"));
@@ -168,7 +168,7 @@ impl ChaosReport {
         line("seed", self.seed.to_string());
         line("time", format!("{} ms of faults, {} ms in all, {} nodes", self.struck_ms, self.real_ms, self.nodes));
         for (name, Struck { dealt, hit }) in &self.blows {
-            line("struck", format!("{name:<18} {dealt} times, seen to hit {hit}"));
+            line("injected", format!("{name:<18} {dealt} times, {hit} with an observed effect"));
         }
         let Met { connections, refused, broken, held, delayed, throttled, no_room, not_started, io_errors } = self.met;
         line(
@@ -181,16 +181,16 @@ impl ChaosReport {
         line(
             "disks",
             format!(
-                "{no_room} times without room in a log, {not_started} times not started without it, {io_errors} \
-                 failed syncs in a log"
+                "{no_room} full disks logged, {not_started} failed starts, {io_errors} \
+                 failed syncs logged"
             ),
         );
         for (flow, Endings { done, refused, unknown }) in &self.requests {
             let refused: Vec<String> = refused.iter().map(|(code, times)| format!("{code} {times}")).collect();
             let refused = if refused.is_empty() { "none".to_owned() } else { refused.join(", ") };
-            line("asked", format!("{flow:<18} {done} done, {unknown} unknown; refused: {refused}"));
+            line("requests", format!("{flow:<18} {done} done, {unknown} unknown; refused: {refused}"));
         }
-        line("tries", self.tries.to_string());
+        line("attempts", self.tries.to_string());
         let Failover { count, p50_ms, p99_ms, max_ms, not_seen } = self.failover;
         line(
             "failover",
@@ -204,7 +204,7 @@ impl ChaosReport {
         let by_status: Vec<String> = by_status.iter().map(|(status, count)| format!("{status} {count}")).collect();
         line("checked", format!("{orders} orders ({}), {transfers} transfers", by_status.join(", ")));
         line("checked", format!("{resolved} unknown outcomes resolved, {wallets} wallets with {in_wallets} fen"));
-        line("checked", format!("{replicas} replicas' digests, {positions} positions, {repeated} requests made again"));
+        line("checked", format!("{replicas} replicas' digests, {positions} positions, {repeated} requests repeated"));
         for why in &self.inconclusive {
             line("INCONCLUSIVE", why.clone());
         }
@@ -215,12 +215,12 @@ impl ChaosReport {
             }
         }
         if self.violations.len() > SHOWN_MAX {
-            line("VIOLATED", format!("{} times more; --json has them all", self.violations.len() - SHOWN_MAX));
+            line("VIOLATED", format!("{} more; --json lists all", self.violations.len() - SHOWN_MAX));
         }
         if self.verdict == Verdict::Passed {
-            line("verdict", "all as it must be".to_owned());
+            line("result", "passed".to_owned());
         } else {
-            line("again", self.command.clone());
+            line("rerun", self.command.clone());
         }
         text
     }
@@ -246,7 +246,7 @@ mod tests {
     #[test]
     fn run_with_full_coverage_and_no_violation_passes() {
         let report = with_verdict(|_| {});
-        assert_eq!((report.exit_code(), report.told().contains("all as it must be")), (0, true));
+        assert_eq!((report.exit_code(), report.told().contains("passed")), (0, true));
     }
 
     #[test]
@@ -254,9 +254,9 @@ mod tests {
         let missed =
             with_verdict(|report| report.blows.insert("delay".into(), Struck { dealt: 3, hit: 0 }).map_or((), drop));
         assert_eq!(missed.exit_code(), 2);
-        assert!(missed.told().contains("delay was dealt and never seen to hit"), "{}", missed.told());
+        assert!(missed.told().contains("delay had no observed effect"), "{}", missed.told());
         let never = with_verdict(|report| report.blows = ChaosReport::blows_of(&[Blow::FullDisk], &BTreeMap::new()));
-        assert!(never.inconclusive[0].contains("full disk was never dealt"));
+        assert!(never.inconclusive[0].contains("full disk was never injected"));
         assert_eq!(with_verdict(|report| report.checked.positions = 0).exit_code(), 2);
     }
 

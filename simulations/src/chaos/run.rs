@@ -191,7 +191,7 @@ async fn check_books(
     let provinces = if are_final { trade.country.provinces() } else { Vec::new() };
     for serving in provinces {
         let failures = deliveries::not_handed_out_once(trade, &sp_of(&serving), &serving).await;
-        let once = |what| violation("goods are handed out once", "product §5", what, at_ms);
+        let once = |what| violation("each order is delivered once", "product §5", what, at_ms);
         violations.extend(failures.into_iter().map(once));
     }
     findings
@@ -301,13 +301,13 @@ fn message(fault_report: &Mutex<FaultReport>, history: &History) -> String {
     let dealt: u64 = fault_report.struck.values().map(|struck| struck.dealt).sum();
     let now: Vec<&str> = fault_report.now.values().map(String::as_str).collect();
     let now = if now.is_empty() { "nothing now".to_owned() } else { now.join(" + ") };
-    format!("{} requests, {dealt} blows: {now}", history.count())
+    format!("{} requests, {dealt} faults: {now}", history.count())
 }
 
 fn checked(findings: books::Findings, positions: u64, requests: &BTreeMap<String, super::history::Endings>) -> Checked {
     let books::Findings { resolved, orders, by_status, transfers, wallets, replicas, in_wallets } = findings;
     let repeated =
-        requests.get("the same again").map_or(0, |endings| endings.done + endings.refused.values().sum::<u64>());
+        requests.get("repeated request").map_or(0, |endings| endings.done + endings.refused.values().sum::<u64>());
     Checked {
         orders: orders as u64,
         by_status: by_status.into_iter().map(|(status, count)| (status, count as u64)).collect(),
@@ -330,7 +330,7 @@ fn difference(what: String, events: &[Event], at_ms: u64) -> Violation {
         history = around(events, Duration::ZERO, Duration::MAX);
     }
     let mut found =
-        violation("what was acknowledged and the books agree", "docs/ARCHITECTURE.md, invariants", first, at_ms);
+        violation("acknowledged requests match the ledgers", "docs/ARCHITECTURE.md, invariants", first, at_ms);
     found.around = history;
     found
 }

@@ -254,7 +254,7 @@ impl<'a> Person<'a> {
         let PastRequest { province, job, response, is_exact } = self.past_requests[which].clone();
         let begun = self.history.now();
         let repeated = self.send(&province, &job.ask).await;
-        self.note("the same again", &province, "a request made before", job.ask.key.as_deref(), begun, &repeated);
+        self.note("repeated request", &province, "an earlier request", job.ask.key.as_deref(), begun, &repeated);
         if let Ok(repeated) = repeated {
             self.compare(&job, &response, &repeated, is_exact);
         }
@@ -334,7 +334,7 @@ impl<'a> Person<'a> {
         let around = self.trade.client.attempts().about(&key);
         let around = around.lines().map(|what| crate::record::Line { at_ms, what: what.into() }).collect();
         self.contradictions.lock().unwrap_or_else(std::sync::PoisonError::into_inner).push(Violation {
-            property: "the same request, the same answer".into(),
+            property: "a repeated request gets the same response".into(),
             clause: "docs/SPEC.md".into(),
             what: format!("request {key}: {what}"),
             at_ms,

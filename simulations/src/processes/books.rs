@@ -1,5 +1,5 @@
-//! Reconciliation of a test run: expected balances are computed from what was acknowledged and compared with what every
-//! province says.
+//! Reconciliation of a test run: computes the expected balances from the acknowledged requests and compares them with
+//! each province.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,45 +12,45 @@ use serde_json::Value;
 use super::trade::{Bought, Rows, Trade, is_final};
 use super::{patience, trade};
 
-/// Deadline for the platform to become idle.
+/// Timeout for the platform to become idle.
 const REST_BOUND: Duration = Duration::from_secs(120);
-/// Questions asked at once.
+/// Number of concurrent queries.
 const QUESTIONS_AT_ONCE: usize = 16;
 
 /// Totals of the reconciliation, for printing.
 #[derive(Debug, Default)]
 pub struct Findings {
-    /// Outcomes that were unknown and are known now.
+    /// Requests with an unknown outcome that were resolved by a retry.
     pub resolved: usize,
     /// Orders, each found once and as acknowledged.
     pub orders: usize,
-    /// Of these, how many in each final status.
+    /// Number of orders by final status.
     pub by_status: BTreeMap<String, usize>,
-    /// Transfers.
+    /// Number of transfers.
     pub transfers: usize,
-    /// Wallets whose balance is what the acknowledged history says.
+    /// Wallets whose balance was compared.
     pub wallets: usize,
     /// Replicas whose digests were compared.
     pub replicas: usize,
-    /// Everything in all wallets together, in fen.
+    /// Sum of all wallet balances, in fen.
     pub in_wallets: i64,
 }
 
-/// Asks for what is unknown, waits until all is final, and compares everything.
+/// Runs [`compare`] and asserts that nothing differs.
 ///
 /// # Panics
-/// When anything differs, with every difference and its history.
+/// Panics with every difference and the related requests.
 pub async fn check(trade: Trade<'_>) -> Findings {
     let (findings, wrong) = compare(trade).await;
     assert!(wrong.is_empty(), "{} differences:\n{}", wrong.len(), wrong.join("\n"));
     findings
 }
 
-/// Asks for what is unknown, waits until all is final, and compares everything: what was gone through,
-/// and every difference with its history.
+/// Retries requests with unknown outcomes, waits until everything is final, and returns the totals and every
+/// difference.
 ///
 /// # Panics
-/// When a province can not be asked.
+/// Panics if a province does not respond.
 pub async fn compare(trade: Trade<'_>) -> (Findings, Vec<String>) {
     let (resolved, mut wrong) = resolve(trade).await;
     let mut findings = Findings { resolved, ..Findings::default() };
@@ -72,7 +72,7 @@ pub async fn compare(trade: Trade<'_>) -> (Findings, Vec<String>) {
     for (msisdn, wallet) in &wallets {
         let (is, must) = (trade.balance(&wallet.province, &wallet.account_id).await, expected[msisdn]);
         if is != must {
-            let what = format!("{msisdn} has {} and must have {}", yuan(is), yuan(must));
+            let what = format!("{msisdn} has {}, expected {}", yuan(is), yuan(must));
             wrong.push(with_history(trade, msisdn, &what));
         }
         *by_province.entry(wallet.province.clone()).or_default() += is;
@@ -89,20 +89,20 @@ pub async fn compare(trade: Trade<'_>) -> (Findings, Vec<String>) {
         let in_wallets = -books.balance(|name| name == "wallets");
         let must = by_province.get(&province).copied().unwrap_or(0);
         if in_wallets != i128::from(must) {
-            wrong.push(format!("{province}: the books hold {in_wallets} fen for subscribers, accounts hold {must}"));
+            wrong.push(format!("{province}: the ledger holds {in_wallets} fen for subscribers, accounts hold {must}"));
         }
         let owed = -books.balance(|name| name.starts_with("sp_payable:"));
         let earned: i64 =
             orders.iter().filter(|(id, _)| trade::province_of(id) == province).map(|(_, order)| cost(order)).sum();
         if owed != i128::from(earned) {
-            wrong.push(format!("{province}: the books owe SPs {owed} fen, orders say {earned}"));
+            wrong.push(format!("{province}: the ledger owes SPs {owed} fen, orders total {earned}"));
         }
     }
     wrong.append(&mut trade.record.rows().contradictions);
     (findings, wrong)
 }
 
-/// Sends again what nobody answered, until it is answered.
+/// Retries each request with an unknown outcome until it gets a response.
 async fn resolve(trade: Trade<'_>) -> (usize, Vec<String>) {
     let unknown = std::mem::take(&mut trade.record.rows().unknown);
     let (mut resolved, mut wrong) = (0, Vec::new());
@@ -118,14 +118,14 @@ async fn resolve(trade: Trade<'_>) -> (usize, Vec<String>) {
     (resolved, wrong)
 }
 
-/// Every acknowledged order as it is when nothing more happens to it by itself.
+/// Waits until every acknowledged order is final and returns the orders by id.
 async fn all_final(trade: Trade<'_>, wrong: &mut Vec<String>) -> BTreeMap<String, Value> {
     let orders: Vec<_> = trade.record.rows().orders.iter().map(|(id, order)| (id.clone(), order.clone())).collect();
     let asked = orders.into_iter().map(|(id, _)| async move {
         let answer = patience::asked(&format!("order {id} is final"), REST_BOUND, async || {
             let answer = trade.order(trade::province_of(&id), &id, 5).await?;
             if answer.status != 200 {
-                return Ok(Err(format!("acknowledged, and not there: {id}: {} {}", answer.status, answer.body)));
+                return Ok(Err(format!("acknowledged but missing: {id}: {} {}", answer.status, answer.body)));
             }
             let pending = answer.body["refund_pending"].as_str().is_some_and(|pending| expect_fen(pending) > 0);
             let rests = is_final(&answer.expect_text("status")) && !pending;
@@ -138,7 +138,7 @@ async fn all_final(trade: Trade<'_>, wrong: &mut Vec<String>) -> BTreeMap<String
     sorted_out(trade, answers, wrong)
 }
 
-/// Answers that were found; each missing one is a difference.
+/// Returns the successful results by id and appends the errors to `wrong`.
 fn sorted_out(
     trade: Trade<'_>,
     answers: Vec<(String, Result<Value, String>)>,
@@ -161,7 +161,7 @@ async fn all_transfers(trade: Trade<'_>, wrong: &mut Vec<String>) -> BTreeMap<St
         let answer = patience::asked(&format!("transfer {id} is final"), REST_BOUND, async || {
             let answer = trade.ask(&sent.province, &Request::get(format!("/v1/transfers/{id}"))).await?;
             if answer.status != 200 {
-                return Ok(Err(format!("acknowledged, and not there: {id}: {} {}", answer.status, answer.body)));
+                return Ok(Err(format!("acknowledged but missing: {id}: {} {}", answer.status, answer.body)));
             }
             let settled = matches!(answer.expect_text("status").as_str(), "completed" | "returned");
             if settled { Ok(Ok(answer.body)) } else { Err(answer.body.to_string()) }
@@ -172,7 +172,7 @@ async fn all_transfers(trade: Trade<'_>, wrong: &mut Vec<String>) -> BTreeMap<St
     sorted_out(trade, answers, wrong)
 }
 
-/// Difference between an order and what was acknowledged, if any.
+/// Describes how an order differs from what was acknowledged, if it does.
 fn order_differs(id: &str, bought: &Bought, order: &Value) -> Option<String> {
     let text = |name: &str| order[name].as_str().unwrap_or_default();
     let status = text("status");
@@ -182,19 +182,19 @@ fn order_differs(id: &str, bought: &Bought, order: &Value) -> Option<String> {
         || expect_fen(text("amount")) != bought.amount
         || text("payment_id") != bought.payment_id
     {
-        return Some(format!("{id} is another order than the one acknowledged: {order} against {bought:?}"));
+        return Some(format!("{id} differs from the acknowledged order: {order} against {bought:?}"));
     }
     if bought.paid && status == "declined" {
         return Some(format!("{id} was acknowledged as paid and is declined"));
     }
     if bought.paid && bought.sp_accepts && !bought.reversal_asked && status == "reversed" {
-        return Some(format!("{id} was reversed and nobody asked for it: {order}"));
+        return Some(format!("{id} was reversed without a request: {order}"));
     }
     if bought.reversal_asked && status != "reversed" {
         return Some(format!("{id}: a reversal was acknowledged and it is {status}"));
     }
     if refunded != acknowledged {
-        return Some(format!("{id}: {} acknowledged refunds, {} given", yuan(acknowledged), yuan(refunded)));
+        return Some(format!("{id}: {} of refunds acknowledged, {} refunded", yuan(acknowledged), yuan(refunded)));
     }
     if refunded > bought.amount {
         return Some(format!("{id}: more was refunded than was paid"));
@@ -202,7 +202,7 @@ fn order_differs(id: &str, bought: &Bought, order: &Value) -> Option<String> {
     None
 }
 
-/// What an order costs its buyer in the end, in fen.
+/// Returns the final cost of an order to its buyer, in fen.
 fn cost(order: &Value) -> i64 {
     match order["status"].as_str().unwrap_or_default() {
         "declined" | "reversed" => 0,
@@ -213,7 +213,7 @@ fn cost(order: &Value) -> i64 {
     }
 }
 
-/// What every wallet must hold, in fen: all that came in less all that went out.
+/// Returns the expected balance of each wallet, in fen.
 fn expected_balances(
     rows: &Rows,
     orders: &BTreeMap<String, Value>,
@@ -234,7 +234,7 @@ fn expected_balances(
     for (id, transfer) in transfers.iter().filter(|(_, transfer)| transfer["status"] == "completed") {
         let sent = &rows.transfers[id];
         if expect_fen(transfer["amount"].as_str().unwrap_or_default()) != sent.amount {
-            wrong.push(format!("{id} moved another amount than {}: {transfer}", yuan(sent.amount)));
+            wrong.push(format!("{id} did not transfer {}: {transfer}", yuan(sent.amount)));
         }
         move_by(&sent.payer, -sent.amount);
         move_by(&sent.payee, sent.amount);
@@ -242,7 +242,7 @@ fn expected_balances(
     balances
 }
 
-/// Orders that a buyer's statement shows not at all or more than once.
+/// Reports orders that are missing from the buyer's statement or appear more than once.
 async fn statements_differ(trade: Trade<'_>, orders: &BTreeMap<String, Value>) -> Vec<String> {
     let wallets: Vec<_> = trade.record.rows().wallets.clone().into_iter().collect();
     let mut wrong = Vec::new();
@@ -261,7 +261,7 @@ async fn statements_differ(trade: Trade<'_>, orders: &BTreeMap<String, Value>) -
     let paid_from_wallets = orders.iter().filter(|(id, _)| trade.record.rows().pays_from_wallet(id));
     for (id, order) in paid_from_wallets {
         let (times, taken) = (debits.remove(id).unwrap_or(0), order["status"] != "declined");
-        // An order reversed before its payment came was never debited.
+        // An order that was reversed before its payment arrived was never debited.
         let may_be_none = order["status"] == "reversed";
         if times > 1 || (times == 0 && taken && !may_be_none) || (times == 1 && !taken) {
             wrong.push(with_history(trade, id, &format!("{id} is {} and debited {times} times", order["status"])));
@@ -283,10 +283,10 @@ async fn statements_differ(trade: Trade<'_>, orders: &BTreeMap<String, Value>) -
     wrong
 }
 
-/// All entries of an account's statement, and their sum in fen.
+/// Returns all entries of an account's statement, and their sum in fen.
 ///
 /// # Panics
-/// When it can not be read or its pages never end.
+/// Panics if the statement cannot be read or has too many pages.
 pub async fn statement(trade: Trade<'_>, province: &str, account: &str) -> (Vec<Value>, i64) {
     const PAGES_MAX: usize = 10_000;
     let (mut entries, mut cursor) = (Vec::new(), None::<String>);

@@ -4,14 +4,14 @@ use futures::StreamExt;
 
 use super::trade::{Trade, is_final};
 
-/// Questions asked at once.
+/// Number of concurrent queries.
 const QUESTIONS_AT_ONCE: usize = 16;
 
-/// Orders of `serving` whose goods the simulated SP `sp` did not hand out once: every order that is
-/// delivered once, any other at most once.
+/// Reports orders of `serving` that the simulated SP `sp` did not fulfil the right number of times: exactly once if
+/// delivered, otherwise at most once.
 ///
 /// # Panics
-/// When an order or the simulator can not be asked, or an order is not final.
+/// Panics if a node or the simulator does not respond, or an order is not final.
 pub async fn not_handed_out_once(trade: Trade<'_>, sp: &str, serving: &str) -> Vec<String> {
     let orders: Vec<String> = {
         let rows = trade.record.rows();
@@ -25,7 +25,7 @@ pub async fn not_handed_out_once(trade: Trade<'_>, sp: &str, serving: &str) -> V
         let times = seen["delivered"].as_u64().unwrap_or(0);
         let must = matches!(status.as_str(), "delivered" | "partly_refunded" | "refunded");
         let wrong = times > 1 || (must && times != 1);
-        wrong.then(|| format!("{id} is {status} and {sp} handed it out {times} times: {seen}"))
+        wrong.then(|| format!("{id} is {status} and {sp} fulfilled it {times} times: {seen}"))
     });
     futures::stream::iter(looks).buffer_unordered(QUESTIONS_AT_ONCE).filter_map(|wrong| async { wrong }).collect().await
 }

@@ -1,5 +1,4 @@
-//! The national number plan, read by other code than the platform's: what it says is compared with
-//! what nodes answer.
+//! An independent parser of the national number plan, used as an oracle for the nodes' lookups.
 
 use std::sync::LazyLock;
 
@@ -7,12 +6,12 @@ use mpss_routing::national_plan::NATIONAL_PLAN_TEXT;
 
 use super::seeded::Seeded;
 
-/// One line of the plan.
+/// One row of the plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Row {
-    /// First seven digits, lowest,
+    /// Lowest seven-digit prefix.
     pub first: u64,
-    /// and highest.
+    /// Highest seven-digit prefix.
     pub last: u64,
     /// Home province.
     pub province: String,
@@ -20,10 +19,10 @@ pub struct Row {
     pub operator: String,
 }
 
-/// All lines.
+/// Returns all rows.
 ///
 /// # Panics
-/// When a line is not as all others: the table is part of the project.
+/// Panics if the built-in plan is malformed.
 pub fn rows() -> &'static [Row] {
     static ROWS: LazyLock<Vec<Row>> = LazyLock::new(|| {
         let row = |line: &str| {
@@ -38,24 +37,24 @@ pub fn rows() -> &'static [Row] {
     &ROWS
 }
 
-/// The line a number falls into, by looking at every line: slow and without a way to be wrong.
+/// Returns the row that contains `msisdn`, by linear search.
 #[must_use]
 pub fn row_of(msisdn: &str) -> Option<&'static Row> {
     let prefix: u64 = msisdn.get(..7)?.parse().ok()?;
     rows().iter().find(|row| row.first <= prefix && prefix <= row.last)
 }
 
-/// A number of a line.
+/// Returns a random number in `row`.
 #[must_use]
 pub fn number_in(row: &Row, seeded: &mut Seeded) -> String {
     let prefix = row.first + seeded.below(row.last - row.first + 1);
     format!("{prefix}{:04}", seeded.below(10_000))
 }
 
-/// A China Telecom subscriber's number of one province. Two calls may give the same one.
+/// Returns a random China Telecom number in `province`. Two calls may return the same number.
 ///
 /// # Panics
-/// When the province has none.
+/// Panics if the province has none.
 #[must_use]
 pub fn subscriber_of(province: &str, seeded: &mut Seeded) -> String {
     let ranges: Vec<_> =
@@ -64,10 +63,10 @@ pub fn subscriber_of(province: &str, seeded: &mut Seeded) -> String {
     number_in(ranges[seeded.index(ranges.len())], seeded)
 }
 
-/// `count` different China Telecom subscribers' numbers of one province.
+/// Returns `count` distinct China Telecom numbers in `province`.
 ///
 /// # Panics
-/// When the province has too few.
+/// Panics if the province has none.
 #[must_use]
 pub fn subscribers_of(province: &str, count: usize, seeded: &mut Seeded) -> Vec<String> {
     let mut numbers = std::collections::BTreeSet::new();
@@ -77,7 +76,7 @@ pub fn subscribers_of(province: &str, count: usize, seeded: &mut Seeded) -> Vec<
     numbers.into_iter().collect()
 }
 
-/// A number that no line holds.
+/// Returns a random number that is not in the plan.
 #[must_use]
 pub fn unassigned(seeded: &mut Seeded) -> String {
     loop {
@@ -93,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_whole_nation_is_in_it() {
+    fn plan_covers_all_provinces() {
         assert_eq!(rows().len(), 25_319);
         let provinces: std::collections::BTreeSet<_> = rows().iter().map(|row| &row.province).collect();
         assert_eq!(provinces.len(), 31);
@@ -102,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_are_drawn_from_where_they_belong() {
+    fn random_numbers_are_in_the_requested_ranges() {
         let mut seeded = Seeded::new(1);
         for _ in 0..200 {
             let row = row_of(&subscriber_of("44", &mut seeded)).expect("inside");

@@ -17,22 +17,22 @@ pub struct Outside<'a>(pub(super) &'a Cluster);
 /// An account at an external system.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Purse {
-    /// The ISMP, on the bill of this line.
+    /// A phone bill at the ISMP, by phone number.
     Line(String),
-    /// The bank, on the card it names so.
+    /// A bank card, by token.
     Card(String),
-    /// The UPP, in the virtual account of this subscriber.
+    /// A virtual account at the UPP, by phone number.
     Upp(String),
-    /// The recharge platform, on the card with this PIN: what it is worth is free, then held, then gone.
+    /// A recharge card, by PIN. Its value is first available, then held, then used.
     Recharge(String),
 }
 
-/// What is on a line's bill, on a card or in an account, in fen.
+/// Balance of an external account, in fen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Contents {
-    /// May be spent.
+    /// Available amount.
     pub free: i64,
-    /// Set aside.
+    /// Held amount.
     pub held: i64,
 }
 
@@ -48,30 +48,30 @@ impl Purse {
 }
 
 impl Outside<'_> {
-    /// Puts so much into a virtual account of the UPP, in fen.
+    /// Sets the balance of a virtual account at the UPP, in fen.
     ///
     /// # Panics
-    /// When the simulator does not answer.
+    /// Panics if the simulator does not respond.
     pub async fn upp_has(&self, client: &Client, msisdn: &str, fen: i64) {
         let purse = Purse::Upp(msisdn.into());
         self.asked(client, &purse, Request::put(purse.path(), json!({ "balance_fen": fen }))).await;
     }
 
-    /// Prints a recharge card: `state` is `active`, `not_active`, `expired`, `set_aside` or `used`.
+    /// Issues a recharge card. `state` is `active`, `not_active`, `expired`, `set_aside` or `used`.
     ///
     /// # Panics
-    /// When the simulator does not answer.
+    /// Panics if the simulator does not respond.
     pub async fn recharge_card(&self, client: &Client, pin: &str, worth_fen: i64, state: &str) {
         let purse = Purse::Recharge(pin.into());
         let card = json!({ "worth_fen": worth_fen, "state": state });
         self.asked(client, &purse, Request::put(purse.path(), card)).await;
     }
 
-    /// Has the UPP ask for something, as often as it takes to be answered: `verb` is `payment`, `query`, `reversal`,
-    /// `refund` or `confirmation`. What a node said.
+    /// Makes the UPP send a request until a node responds, and returns the response. `verb` is `payment`, `query`,
+    /// `reversal`, `refund` or `confirmation`.
     ///
     /// # Errors
-    /// When no node answers within `bound`.
+    /// Fails if no node responds within `bound`.
     pub async fn upp_asks(
         &self,
         client: &Client,
@@ -81,7 +81,7 @@ impl Outside<'_> {
     ) -> Result<Heard, String> {
         let ask = Request::post(format!("/simulator/upp/orders/{number}/{verb}"), errand)
             .with_key(format!("{verb}-{number}"));
-        patience::asked(&format!("the UPP is answered, {verb} of {number}"), bound, async || {
+        patience::asked(&format!("the UPP gets a response: {verb} of {number}"), bound, async || {
             let answer = client.send_once(&self.0.simulator_url(Simulator::Upp), &ask).await?;
             let status = answer.body["status"].as_u64().unwrap_or_default();
             let heard = Heard { status: status.try_into().unwrap_or_default(), body: answer.body["body"].clone() };
@@ -90,56 +90,57 @@ impl Outside<'_> {
         .await
     }
 
-    /// What the UPP remembers of an order of its own; null when it never heard of it.
+    /// Returns the UPP's record of one of its orders; null if it has none.
     ///
     /// # Panics
-    /// When the simulator does not answer.
+    /// Panics if the simulator does not respond.
     pub async fn upp_knows(&self, client: &Client, number: &str) -> Value {
         let ask = Request::get(format!("/simulator/upp/orders/{number}"));
-        client.send_once(&self.0.simulator_url(Simulator::Upp), &ask).await.expect("the simulator answers").body
+        client.send_once(&self.0.simulator_url(Simulator::Upp), &ask).await.expect("the simulator responds").body
     }
 
-    /// Sets what becomes of the next notices about an order of the UPP.
+    /// Sets the UPP's fault profile for webhooks about one order.
     ///
     /// # Panics
-    /// When the simulator does not answer.
+    /// Panics if the simulator does not respond.
     pub async fn upp_listens(&self, client: &Client, number: &str, manner: Value) {
         let ask = Request::put(format!("/simulator/upp/orders/{number}/manner"), manner);
         let answer =
-            client.send_once(&self.0.simulator_url(Simulator::Upp), &ask).await.expect("the simulator answers");
+            client.send_once(&self.0.simulator_url(Simulator::Upp), &ask).await.expect("the simulator responds");
         assert_eq!(answer.status, 200, "{} {}: {}", ask.method, ask.path, answer.body);
     }
 
-    /// Notices that the UPP did not believe: signed by somebody else, or against one it had before.
+    /// Returns the number of webhooks that the UPP rejected for an invalid signature or for contradicting an earlier
+    /// one.
     ///
     /// # Panics
-    /// When the simulator does not answer.
+    /// Panics if the simulator does not respond.
     pub async fn upp_refused(&self, client: &Client) -> u64 {
         self.count(client, Simulator::Upp, "upp", "refused").await
     }
 
-    /// Sets what becomes of the next requests about one purse: `none`, `lost`, `answer_lost`, `late`
-    /// (by `late_ms`), `refused` (with `refusal`). What comes after them is answered as it should be.
+    /// Sets the fault profile of one account. Its `next` lists the faults of the next requests: `none`, `lost`,
+    /// `answer_lost`, `late` (by `late_ms`) or `refused` (with `refusal`).
     ///
     /// # Panics
-    /// When the simulator does not answer.
+    /// Panics if the simulator does not respond.
     pub async fn behaves_to(&self, client: &Client, purse: &Purse, manner: Value) {
         self.asked(client, purse, Request::put(format!("{}/manner", purse.path()), manner)).await;
     }
 
-    /// How many of the next requests about one purse are still to come.
+    /// Returns the number of scripted faults that remain for one account.
     ///
     /// # Panics
-    /// When the simulator does not answer.
+    /// Panics if the simulator does not respond.
     pub async fn still_to_come(&self, client: &Client, purse: &Purse) -> usize {
         let manner = self.asked(client, purse, Request::get(format!("{}/manner", purse.path()))).await;
         manner["next"].as_array().map_or(0, Vec::len)
     }
 
-    /// Balance and holds of an external account.
+    /// Returns the balance and holds of an external account.
     ///
     /// # Panics
-    /// When the simulator does not answer.
+    /// Panics if the simulator does not respond.
     pub async fn contents(&self, client: &Client, purse: &Purse) -> Contents {
         let body = self.asked(client, purse, Request::get(purse.path())).await;
         let fen = |name: &str| body[name].as_i64().unwrap_or_else(|| panic!("no {name:?} in {body}"));
@@ -155,10 +156,10 @@ impl Outside<'_> {
         }
     }
 
-    /// The most questions that each of those who can be asked was asked about one call.
+    /// Returns, for each system that supports status queries, the highest number of queries about a single call.
     ///
     /// # Panics
-    /// When a simulator does not answer.
+    /// Panics if a simulator does not respond.
     pub async fn most_asked(&self, client: &Client) -> [(&'static str, u64); 3] {
         let peers = [("ismp", Simulator::Ismp), ("upp/accounts", Simulator::Upp), ("recharge", Simulator::Recharge)];
         let mut most = [("", 0); 3];
@@ -171,7 +172,7 @@ impl Outside<'_> {
     async fn count(&self, client: &Client, simulator: Simulator, of: &str, name: &str) -> u64 {
         let answer =
             client.send_once(&self.0.simulator_url(simulator), &Request::get(format!("/simulator/{of}"))).await;
-        let body = answer.expect("the simulator answers").body;
+        let body = answer.expect("the simulator responds").body;
         body[name].as_u64().unwrap_or_else(|| panic!("no count in {body}"))
     }
 
@@ -182,13 +183,13 @@ impl Outside<'_> {
             Purse::Upp(_) => Simulator::Upp,
             Purse::Recharge(_) => Simulator::Recharge,
         };
-        let answer = client.send_once(&self.0.simulator_url(simulator), &ask).await.expect("the simulator answers");
+        let answer = client.send_once(&self.0.simulator_url(simulator), &ask).await.expect("the simulator responds");
         assert_eq!(answer.status, 200, "{} {}: {}", ask.method, ask.path, answer.body);
         answer.body
     }
 }
 
-/// The manner in which the next requests come to this.
+/// Returns a fault profile that applies these faults to the next requests, in order.
 #[must_use]
 pub fn next(troubles: &[&str]) -> Value {
     json!({ "next": troubles })

@@ -1,12 +1,11 @@
-//! Random choices that can be made again: everything drawn comes from one printed seed.
+//! Reproducible random numbers from one printed seed.
 
-/// A stream of random numbers (SplitMix64): the same seed gives the same stream in every release of
-/// every library.
+/// A SplitMix64 generator. Its output does not depend on any library version.
 #[derive(Debug, Clone)]
 pub struct Seeded(u64);
 
 impl Seeded {
-    /// The stream of `seed`.
+    /// Creates a generator from `seed`.
     #[must_use]
     pub const fn new(seed: u64) -> Self {
         Self(seed)
@@ -27,17 +26,17 @@ impl Seeded {
         Self(seed)
     }
 
-    /// A stream of its own for `label`, so that one consumer's draws do not shift another's.
+    /// Returns an independent stream for `label`, so that one consumer's draws do not shift another's.
     #[must_use]
     pub fn fork(&self, label: &str) -> Self {
-        // FNV-1a: only has to tell labels apart.
+        // FNV-1a is enough to distinguish labels.
         let hash = label
             .bytes()
             .fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3));
         Self(self.0 ^ hash)
     }
 
-    /// 64 random bits.
+    /// Returns 64 random bits.
     pub fn bits(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.0;
@@ -46,40 +45,40 @@ impl Seeded {
         z ^ (z >> 31)
     }
 
-    /// A number below `bound`.
+    /// Returns a number below `bound`.
     ///
     /// # Panics
-    /// When `bound` is 0.
+    /// Panics if `bound` is 0.
     pub fn below(&mut self, bound: u64) -> u64 {
-        assert!(bound > 0, "nothing lies below 0");
+        assert!(bound > 0, "the range is empty");
         self.bits() % bound
     }
 
-    /// An index below `length`.
+    /// Returns an index below `length`.
     ///
     /// # Panics
-    /// When `length` is 0.
+    /// Panics if `length` is 0.
     pub fn index(&mut self, length: usize) -> usize {
         usize::try_from(self.below(length as u64)).expect("below a usize")
     }
 
-    /// One of `choices`.
+    /// Returns one of `choices`.
     ///
     /// # Panics
-    /// When there is none.
+    /// Panics if `choices` is empty.
     pub fn pick<'a, T>(&mut self, choices: &'a [T]) -> &'a T {
         &choices[self.index(choices.len())]
     }
 
-    /// True once in `n` times.
+    /// Returns `true` with probability 1/`n`.
     ///
     /// # Panics
-    /// When `n` is 0.
+    /// Panics if `n` is 0.
     pub fn one_in(&mut self, n: u64) -> bool {
         self.below(n) == 0
     }
 
-    /// Between 0 and `max` random bytes.
+    /// Returns between 0 and `max` random bytes.
     pub fn bytes(&mut self, max: usize) -> Vec<u8> {
         let length = self.index(max + 1);
         (0..length).map(|_| self.bits().to_le_bytes()[0]).collect()
@@ -91,7 +90,7 @@ mod tests {
     use super::Seeded;
 
     #[test]
-    fn one_seed_is_one_stream() {
+    fn same_seed_gives_same_stream() {
         let draw = |mut seeded: Seeded| (0..8).map(|_| seeded.bits()).collect::<Vec<_>>();
         assert_eq!(draw(Seeded::new(7)), draw(Seeded::new(7)));
         assert_ne!(draw(Seeded::new(7)), draw(Seeded::new(8)));

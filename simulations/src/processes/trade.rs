@@ -1,5 +1,5 @@
-//! Business operations, each as one call; what was acknowledged is written down in [`Record`], from which
-//! [`super::books`] computes what the platform must hold.
+//! Business operations for tests. Acknowledged results go into a [`Record`], from which [`super::books`] computes the
+//! expected state.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
@@ -14,7 +14,7 @@ use super::country::{Country, NATIONAL};
 
 /// Every subscriber's payment password, unless a test sets another.
 pub const PASSWORD: &str = "482913";
-/// How long a caller keeps trying before it calls an outcome unknown.
+/// Time after which retries stop and the outcome counts as unknown.
 pub const PATIENCE: Duration = Duration::from_secs(120);
 
 /// Everything that the platform has acknowledged.
@@ -23,28 +23,28 @@ pub struct Record {
     rows: Mutex<Rows>,
 }
 
-/// Everything acknowledged, by who it concerns.
+/// Contents of a [`Record`].
 #[derive(Debug, Default)]
 pub struct Rows {
-    /// By number.
+    /// Wallets by phone number.
     pub wallets: BTreeMap<String, Wallet>,
-    /// By order id.
+    /// Orders by id.
     pub orders: BTreeMap<String, Bought>,
-    /// By transfer id.
+    /// Transfers by id.
     pub transfers: BTreeMap<String, Sent>,
-    /// By order id: orders of the UPP that were paid from stored-value accounts.
+    /// UPP orders that were paid from stored-value accounts, by order id.
     pub upp: BTreeMap<String, UppPaid>,
-    /// Requests nobody answered in time, each at the province it was made to.
+    /// Requests that timed out, each with the province it was sent to.
     pub unknown: Vec<(String, Errand)>,
-    /// Answers that contradict each other.
+    /// Descriptions of contradictory responses.
     pub contradictions: Vec<String>,
-    /// By province: SPs admitted there.
+    /// Admitted SPs by province.
     pub sps: BTreeMap<String, Vec<String>>,
 }
 
 impl Rows {
-    /// True when the buyer of an order has a stored-value account here. One who has none pays from an
-    /// account whose money is outside; what became of that is for whoever has it to say.
+    /// Returns `true` if the buyer of `order` has a stored-value account. Other buyers pay from external accounts,
+    /// which the simulators track.
     #[must_use]
     pub fn pays_from_wallet(&self, order: &str) -> bool {
         self.wallets.contains_key(&self.orders[order].msisdn)
@@ -54,15 +54,15 @@ impl Rows {
 /// A subscriber's stored-value account.
 #[derive(Debug, Clone)]
 pub struct Wallet {
-    /// Its id.
+    /// Account id.
     pub account_id: String,
-    /// Home.
+    /// Home province.
     pub province: String,
     /// Everything paid in, in cash or by recharge card, in fen.
     pub paid_in: i64,
     /// Number of top-ups.
     pub top_ups: usize,
-    /// Of it by recharge card, in fen.
+    /// The part of `paid_in` that came from recharge cards, in fen.
     pub by_card: i64,
 }
 
@@ -77,19 +77,19 @@ pub struct Bought {
     pub product_id: String,
     /// Amount in fen.
     pub amount: i64,
-    /// The payment that goes with it.
+    /// Id of the order's payment.
     pub payment_id: String,
     /// It was acknowledged as paid, so it must never be found unpaid.
     pub paid: bool,
     /// Refunds that were acknowledged, in fen.
     pub refunds: Vec<i64>,
-    /// A reversal was asked for and not refused.
+    /// Whether a reversal was requested and acknowledged.
     pub reversal_asked: bool,
-    /// The SP takes what it is offered; then nothing but a reversal we asked for may undo the order.
+    /// Whether the SP accepts all orders. If so, only a requested reversal may undo the order.
     pub sp_accepts: bool,
 }
 
-/// An order of the UPP that has ended.
+/// A completed UPP order.
 #[derive(Debug, Clone)]
 pub struct UppPaid {
     /// The payer's number.
@@ -111,7 +111,7 @@ pub struct Sent {
     pub amount: i64,
 }
 
-/// Something to be done once, however often it is sent.
+/// An idempotent request and the way to record its response.
 #[derive(Debug, Clone)]
 pub struct Errand {
     /// The request.
@@ -123,14 +123,14 @@ pub struct Errand {
 /// Determines how a response is recorded.
 #[derive(Debug, Clone)]
 pub enum Kind {
-    /// Money for a subscriber.
+    /// A top-up.
     TopUp {
         /// The subscriber's number.
         msisdn: String,
     },
     /// An order.
     Purchase {
-        /// Does the SP take it?
+        /// Whether the SP accepts the order.
         sp_accepts: bool,
     },
     /// A refund of an order.
@@ -155,7 +155,7 @@ pub enum Kind {
 }
 
 impl Record {
-    /// Everything so far.
+    /// Locks the record and returns its contents.
     pub fn rows(&self) -> MutexGuard<'_, Rows> {
         self.rows.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
     }
@@ -175,12 +175,12 @@ impl Record {
         wallet.top_ups += 1;
     }
 
-    /// What was credited by recharge cards in a province, in fen.
+    /// Returns the amount credited by recharge cards in a province, in fen.
     pub fn recharged_in(&self, province: &str) -> i64 {
         self.rows().wallets.values().filter(|wallet| wallet.province == province).map(|wallet| wallet.by_card).sum()
     }
 
-    /// Writes down what an answer acknowledges.
+    /// Records what a successful response acknowledges.
     pub fn note(&self, province: &str, kind: &Kind, answer: &Response) {
         if !answer.is_success() {
             return;
@@ -204,8 +204,7 @@ impl Record {
                     reversal_asked: false,
                     sp_accepts: *sp_accepts,
                 };
-                // A repetition of the same purchase answers with the same order; what came of it
-                // since (refunds, say) stays.
+                // A repeated purchase returns the same order. Keep what was recorded since, such as refunds.
                 let known = rows.orders.entry(answer.expect_text("order_id")).or_insert_with(|| bought.clone());
                 known.paid |= bought.paid;
                 if (&known.msisdn, known.amount, &known.payment_id)
@@ -261,25 +260,25 @@ impl<'a> Goods<'a> {
     }
 }
 
-/// Someone who trades on a country and writes down what is acknowledged.
+/// Runs business operations against a cluster and records what is acknowledged.
 #[derive(Debug, Clone, Copy)]
 pub struct Trade<'a> {
-    /// The country.
+    /// The cluster.
     pub country: &'a Country,
-    /// The caller.
+    /// The client that sends the requests.
     pub client: &'a Client,
     /// Everything that was acknowledged.
     pub record: &'a Record,
 }
 
 impl<'a> Trade<'a> {
-    /// Trades on `country` with its own caller.
+    /// Creates a handle that uses the cluster's own client.
     #[must_use]
     pub fn new(country: &'a Country, record: &'a Record) -> Self {
         Self { country, client: country.client(), record }
     }
 
-    /// The same with another caller.
+    /// Returns a handle that uses `client`.
     #[must_use]
     pub const fn with<'b>(self, client: &'b Client) -> Trade<'b>
     where
@@ -288,29 +287,28 @@ impl<'a> Trade<'a> {
         Trade { client, ..self }
     }
 
-    /// Asks a province until it answers.
+    /// Sends a request to a province and retries until it gets a response.
     ///
     /// # Errors
-    /// When it does not within [`PATIENCE`].
+    /// Fails after [`PATIENCE`].
     pub async fn ask<T>(&self, province: &str, ask: &Request<T>) -> Result<Response, String> {
         Ok(self.client.send_within(&self.country.urls(province), ask, PATIENCE).await?)
     }
 
-    /// Asks a province for something that has to succeed.
+    /// Sends a request that must succeed.
     ///
     /// # Panics
-    /// When it does not.
+    /// Panics if it fails.
     pub async fn must<T>(&self, province: &str, ask: &Request<T>) -> Response {
         let answer = self.ask(province, ask).await.unwrap_or_else(|error| panic!("{error}"));
         assert!(answer.is_success(), "{} {}: {} {}", ask.method, ask.path, answer.status, answer.body);
         answer
     }
 
-    /// Runs an errand and writes down what came of it; an outcome that stays unknown is written
-    /// down as well, to be asked for later.
+    /// Sends a request and records its result. An unknown outcome is recorded too, for a later retry.
     ///
     /// # Errors
-    /// When the outcome is unknown.
+    /// Fails if the outcome is unknown.
     pub async fn run(&self, province: &str, errand: Errand) -> Result<Response, String> {
         let answer = self.ask(province, &errand.ask).await;
         match &answer {
@@ -335,10 +333,10 @@ impl<'a> Trade<'a> {
         self.must(province, &Request::put("/v1/policy", policy).with_key(format!("policy-{province}-{version}"))).await;
     }
 
-    /// Admits an SP whose notices go to the simulator.
+    /// Admits an SP whose webhooks go to the simulator.
     ///
     /// # Panics
-    /// When it is refused.
+    /// Panics if the request is refused.
     pub async fn admit_sp(&self, province: &str, name: &str) -> String {
         let request =
             endpoints::admit_sp(name, &self.country.webhook_url(name)).with_key(format!("sp-{province}-{name}"));
@@ -352,7 +350,7 @@ impl<'a> Trade<'a> {
     /// # Panics
     /// When a step is refused.
     pub async fn publish(&self, province: &str, goods: &Goods<'_>) -> String {
-        let key = format!("goods-{province}-{}-{}", goods.sp_id, goods.title.replace(' ', "-"));
+        let key = format!("product-{province}-{}-{}", goods.sp_id, goods.title.replace(' ', "-"));
         let mut body = ProductRequest::new(goods.sp_id, goods.title, "card_sale", goods.scope, yuan(goods.price));
         body.delivery_deadline_ms = Some(goods.delivery_deadline_ms.try_into().expect("a timeout in range"));
         let upload = endpoints::upload_product(&body).with_key(&key[..key.len().min(60)]);
@@ -382,10 +380,10 @@ impl<'a> Trade<'a> {
         wallet.account_id
     }
 
-    /// Opens a stored-value account and pays `fen` in.
+    /// Opens a stored-value account and tops it up with `fen`.
     ///
     /// # Panics
-    /// When it is refused.
+    /// Panics if a request is refused.
     pub async fn open_with(&self, province: &str, msisdn: &str, fen: i64) -> String {
         let account = self.open(province, msisdn, None).await;
         if fen > 0 {
@@ -395,34 +393,34 @@ impl<'a> Trade<'a> {
         account
     }
 
-    /// Pays cash in.
+    /// Tops up an account in cash.
     ///
     /// # Errors
-    /// When the outcome is unknown.
+    /// Fails if the outcome is unknown.
     ///
     /// # Panics
-    /// When the subscriber has no account in the record.
+    /// Panics if the subscriber has no account in the record.
     pub async fn top_up(&self, province: &str, msisdn: &str, key: &str, fen: i64) -> Result<Response, String> {
         let account = self.record.rows().wallets[msisdn].account_id.clone();
         let ask = endpoints::top_up_in_cash(&account, &yuan(fen)).with_key(key);
         self.run(province, Errand { ask, kind: Kind::TopUp { msisdn: msisdn.into() } }).await
     }
 
-    /// Buys one piece at `serving`.
+    /// Buys one unit of `product` at `serving`.
     ///
     /// # Errors
-    /// When the outcome is unknown.
+    /// Fails if the outcome is unknown.
     pub async fn buy(&self, serving: &str, key: &str, msisdn: &str, product: &str) -> Result<Response, String> {
         let errand = Errand { ask: purchase(key, msisdn, product, None), kind: Kind::Purchase { sp_accepts: true } };
         self.run(serving, errand).await
     }
 
-    /// Gives part or all of an order back.
+    /// Refunds part or all of an order.
     ///
     /// # Errors
-    /// When the outcome is unknown.
+    /// Fails if the outcome is unknown.
     pub async fn refund(&self, serving: &str, key: &str, order_id: &str, amount: i64) -> Result<Response, String> {
-        let ask = endpoints::refund_order(order_id, &yuan(amount), "buyer asked").with_key(key);
+        let ask = endpoints::refund_order(order_id, &yuan(amount), "buyer request").with_key(key);
         self.run(serving, Errand { ask, kind: Kind::Refund { order_id: order_id.into(), amount } }).await
     }
 
@@ -431,7 +429,7 @@ impl<'a> Trade<'a> {
     /// # Errors
     /// When the outcome is unknown.
     pub async fn reverse(&self, serving: &str, key: &str, order_id: &str) -> Result<Response, String> {
-        let ask = endpoints::reverse_order(order_id, "buyer asked").with_key(key);
+        let ask = endpoints::reverse_order(order_id, "buyer request").with_key(key);
         self.run(serving, Errand { ask, kind: Kind::Reversal { order_id: order_id.into() } }).await
     }
 
@@ -451,18 +449,18 @@ impl<'a> Trade<'a> {
         self.run(province, Errand { ask, kind }).await
     }
 
-    /// Current balance of an account, in fen.
+    /// Returns the balance of an account, in fen.
     ///
     /// # Panics
-    /// When it can not be read.
+    /// Panics if it cannot be read.
     pub async fn balance(&self, province: &str, account: &str) -> i64 {
         expect_fen(&self.must(province, &endpoints::account(account)).await.expect_text("balance"))
     }
 
-    /// An order as it is now; waits a moment for it to become final.
+    /// Reads an order, waiting up to `wait_s` seconds for it to become final.
     ///
     /// # Errors
-    /// When its province does not answer.
+    /// Fails if its province does not respond.
     pub async fn order(&self, serving: &str, order: &str, wait_s: u32) -> Result<Response, String> {
         let ask = endpoints::order(order).wait(wait_s);
         self.ask(serving, &ask).await
@@ -475,29 +473,29 @@ pub fn masked(msisdn: &str) -> String {
     format!("{}****{}", &msisdn[..3], &msisdn[7..])
 }
 
-/// An order of one piece, paid from the stored-value account.
+/// Returns a request to buy one unit, paid from the stored-value account.
 pub fn purchase(key: &str, msisdn: &str, product: &str, location: Option<&str>) -> Request {
     let (channel, location) = ("web".into(), location.map(Into::into));
     let body = PlaceOrderRequest { channel, location, ..PlaceOrderRequest::new(msisdn, product, PASSWORD) };
     endpoints::place_order(&body).with_key(key).cast()
 }
 
-/// The province an order or product id names.
+/// Returns the province code in an order or product id.
 ///
 /// # Panics
-/// When it is no such id.
+/// Panics if `id` is malformed.
 #[must_use]
 pub fn province_of(id: &str) -> &str {
     id.split('-').nth(1).filter(|province| province.len() == 2).unwrap_or_else(|| panic!("{id:?} names no province"))
 }
 
-/// True for a status after which nothing more happens by itself (product §4).
+/// Returns `true` if an order does not leave `status` without a new request (product §4).
 #[must_use]
 pub fn is_final(status: &str) -> bool {
     matches!(status, "delivered" | "declined" | "expired" | "reversed" | "partly_refunded" | "refunded")
 }
 
-/// True for the national platform.
+/// Returns `true` for the national platform.
 #[must_use]
 pub fn is_national(province: &str) -> bool {
     province == NATIONAL

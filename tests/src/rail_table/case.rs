@@ -4,32 +4,32 @@ use serde_json::{Value, json};
 
 use super::outcome::{Account, Flow, Outcome, PRICE, REFUND};
 
-/// The bank is waited for 18 s, so this is too late, in ms.
+/// A delay above the bank timeout of 18 s, in ms.
 const LATE_FOR_THE_BANK_MS: u64 = 20_000;
-/// Others are waited for not quite 3 s and asked after 5 s, so this is too late, in ms.
+/// A delay between the other systems' timeout (under 3 s) and the first status query (5 s), in ms.
 const LATE_FOR_OTHERS_MS: u64 = 4_000;
-/// In time, and longer than two who ask at once are apart, in ms.
+/// A latency below the timeout but above the gap between two concurrent requests, in ms.
 const LATENCY_OF_TWO_MS: u64 = 1_500;
 /// Results of two top-ups that race for one card.
 const ONE_OF_TWO: &[&str] = &["credited and refused: recharge_card_in_use", "credited and refused: recharge_card_used"];
 
-/// A cell.
+/// Faults and expected result of a cell.
 #[derive(Debug, Clone)]
 pub struct Case {
-    /// What becomes of the peer's next requests, from the purchase on.
+    /// Fault profile of the external system from the purchase on.
     pub faults: Value,
-    /// The same from the reversal or refund on.
+    /// Fault profile from the reversal or refund on.
     pub faults_after: Value,
-    /// How the order may end: its status, and why it was declined.
+    /// Allowed final statuses, with the reason if declined.
     pub ends: &'static [&'static str],
-    /// What reconciliation has to decide, in fen: above zero it is with the peer and should not be, below
-    /// zero it is still held there and should have been taken.
+    /// Expected suspense amount in fen. Positive: the external system holds money that it should have returned.
+    /// Negative: it still holds money that should have been captured.
     pub suspense: i64,
 }
 
 impl Outcome {
-    /// The cell; `None` when there is none: stored value asks nobody outside, what is taken at once is not
-    /// captured, and a bank does not refuse a refund here.
+    /// Returns the cell, or `None` if the combination is impossible: stored value involves no external system, an
+    /// immediate debit has no capture, and the simulated bank does not decline refunds.
     pub fn case(self, flow: Flow, account: Account) -> Option<Case> {
         match flow {
             Flow::Recharge if account == Account::Virtual => self.case_of_card(),
@@ -48,8 +48,8 @@ impl Outcome {
         let ends = |ends| Case { faults: none.clone(), faults_after: none.clone(), ends, suspense: 0 };
         let from_purchase = |faults, ends| Case { faults, faults_after: none.clone(), ends, suspense: 0 };
         let after = |faults_after, ends| Case { faults: none.clone(), faults_after, ends, suspense: 0 };
-        // The home province undoes what it knows no end of; of another province's order that is a payment
-        // that never was and never will be.
+        // The home province reverses a payment with an unknown outcome. For another province's order, it declines the
+        // payment as already reversed.
         let given_up: &[&str] = match flow {
             Flow::Local | Flow::Upp => &["reversed"],
             _ => &["declined: already_reversed"],
@@ -62,18 +62,18 @@ impl Outcome {
             Self::Declined if outside => {
                 from_purchase(first_is_refused("51", "insufficient_funds"), &["declined: insufficient_funds"])
             }
-            // It is refused before there is an order.
+            // The request is refused before an order exists.
             Self::Declined if matches!(flow, Flow::Local | Flow::Upp) => ends(&["refused: insufficient_funds"]),
             Self::Declined => ends(&["declined: insufficient_funds"]),
             Self::RequestLost if outside => from_purchase(next(&["lost"]), given_up),
-            // Who can be asked says that it was done.
+            // Systems that support status queries report success.
             Self::AnswerLost if is_bank => from_purchase(next(&["answer_lost"]), given_up),
             Self::AnswerLost if outside => from_purchase(next(&["answer_lost"]), &["delivered"]),
             Self::LateAnswer if is_bank => {
                 from_purchase(json!({ "next": ["late"], "late_ms": LATE_FOR_THE_BANK_MS }), given_up)
             }
             Self::LateAnswer if outside => from_purchase(late_for_others(), &["delivered"]),
-            // The next question comes after 50 s; our order's own bound, 30 s, is over before. The UPP waits.
+            // The next query is due after 50 s, later than our payment timeout of 30 s. The UPP keeps waiting.
             Self::SilentAgain if outside && !is_bank => {
                 let end: &[&str] = if flow == Flow::Upp { &["delivered"] } else { &["reversed"] };
                 from_purchase(next(&["answer_lost", "lost"]), end)
@@ -91,17 +91,17 @@ impl Outcome {
             Self::CalledOff if flow == Flow::Upp && outside => from_purchase(next(&["answer_lost"]), &["reversed"]),
             Self::CalledOffFirst if flow == Flow::Upp => ends(&["reversed"]),
             Self::SentTwice if flow == Flow::Upp => ends(&["delivered"]),
-            // It is told of the end of what was pending: of what is asked outside.
+            // The UPP gets a webhook only for pending payments, which involve an external system.
             Self::NoticeLost | Self::NoticeUnanswered if flow == Flow::Upp && outside => ends(&["delivered"]),
             Self::Reversed => ends(&["reversed"]),
             Self::ReversalLost if outside => after(next(&["lost"]), &["reversed"]),
             Self::ReversalUnanswered if outside => after(next(&["answer_lost"]), &["reversed"]),
-            // What the bank, or the UPP, will not take back it is told to refund.
+            // If the bank or the UPP declines a reversal, a refund is sent instead.
             Self::ReversalDeclined if is_bank || account == Account::AtUpp => {
                 after(first_is_refused("12", "refused"), &["reversed"])
             }
-            // What the ISMP will not credit stays with it, and reconciliation decides; an order of ours is reversed
-            // all the same, and of one of the UPP's its payment is what is shown.
+            // If the ISMP declines the credit, the amount goes to suspense. Our own order is reversed anyway; a UPP
+            // order shows the status of its payment.
             Self::ReversalDeclined if outside => {
                 let end: &[&str] = if flow == Flow::Upp { &["reversing"] } else { &["reversed"] };
                 Case { suspense: PRICE, ..after(first_is_refused("", "refused"), end) }
@@ -112,8 +112,8 @@ impl Outcome {
             Self::RefundDeclined if outside && !is_bank => {
                 Case { suspense: REFUND, ..after(first_is_refused("", "refused"), &["partly_refunded"]) }
             }
-            // It was not taken yet, or it was and the leader told it or could not: any of these is an end,
-            // as long as the peer has taken just what it costs.
+            // The kill may come before or after the request is applied. Any of these results is valid if the external
+            // system has debited exactly the cost.
             Self::KilledAtOnce if matches!(flow, Flow::Local | Flow::Upp) => ends(&["delivered", "reversed"]),
             Self::KilledAtOnce => ends(&["delivered", "reversed", "declined: already_reversed"]),
             Self::KilledWhileAsked if is_bank => from_purchase(next(&["answer_lost"]), given_up),
@@ -125,7 +125,7 @@ impl Outcome {
             Self::KilledWhileUndoing if is_bank => {
                 from_purchase(next(&["answer_lost", "answer_lost", "answer_lost"]), &["reversed"])
             }
-            // The question comes in between.
+            // A status query comes in between.
             Self::KilledWhileUndoing if outside => from_purchase(
                 next(&["answer_lost", "lost", "answer_lost", "answer_lost", "answer_lost"]),
                 &["reversed"],
@@ -139,7 +139,7 @@ impl Outcome {
         Some(case)
     }
 
-    /// A card is set aside, which says what it is worth, and then used.
+    /// Returns the cell for a recharge card, which is first reserved (returning its value) and then used.
     fn case_of_card(self) -> Option<Case> {
         let of = |faults, ends| Case { faults, faults_after: json!({}), ends, suspense: 0 };
         let next = |troubles: &[&str], ends| of(json!({ "next": troubles }), ends);
@@ -149,7 +149,7 @@ impl Outcome {
                 of(json!({ "next": ["refused"], "refusal": "unknown_pin" }), &["refused: recharge_card_unknown"])
             }
             Self::CardUsed => next(&[], &["refused: recharge_card_used"]),
-            // The platform says that it has never seen it; that is forbidden then, and the card good as before.
+            // The platform has not seen the request. It is then cancelled, and the card remains valid.
             Self::RequestLost => next(&["lost"], &["refused: unresolved"]),
             Self::AnswerLost => next(&["answer_lost"], &["credited"]),
             Self::LateAnswer => of(late_for_others(), &["credited"]),

@@ -1,6 +1,6 @@
-//! The words of the table: flows, kinds of account, and what can happen.
+//! Dimensions of the table: flows, account kinds and outcomes.
 
-/// Price of what is bought, and what a recharge card is worth, in fen.
+/// Price of the product and value of a recharge card, in fen.
 pub const PRICE: i64 = 3_000;
 /// Amount of the partial refund, in fen.
 pub const REFUND: i64 = 1_000;
@@ -14,7 +14,7 @@ pub enum Flow {
     Roaming,
     /// 6.3.5: by a subscriber of 44, at the national platform.
     National,
-    /// 6.3.4: of the UPP, which asks the national platform, by a subscriber of 44.
+    /// 6.3.4: a UPP order at the national platform, by a subscriber of 44.
     Upp,
     /// Product §2: a top-up by recharge card, by a subscriber of 44.
     Recharge,
@@ -33,7 +33,7 @@ impl Flow {
         }
     }
 
-    /// The scope of what is sold; `None` when nothing of an SP of ours is.
+    /// Returns the product's scope, or `None` if the flow sells no product of an SP.
     pub const fn scope(self) -> Option<&'static str> {
         match self {
             Self::Local => Some("local"),
@@ -65,7 +65,7 @@ pub enum Account {
     Communication,
     RealTime,
     PreFreeze,
-    /// Virtual, and its money is at the UPP.
+    /// A virtual account held at the UPP.
     AtUpp,
 }
 
@@ -82,7 +82,7 @@ impl Account {
         }
     }
 
-    /// The word of the interface.
+    /// Returns the account kind in the API.
     pub const fn kind(self) -> &'static str {
         match self {
             Self::Virtual | Self::AtUpp => "virtual",
@@ -91,7 +91,7 @@ impl Account {
         }
     }
 
-    /// What the books call it; `None` when the money is inside.
+    /// Returns the rail's name in the ledger, or `None` for stored value.
     pub const fn rail(self) -> Option<&'static str> {
         match self {
             Self::Virtual => None,
@@ -102,7 +102,7 @@ impl Account {
         }
     }
 
-    /// Money is set aside first, and taken when it was delivered.
+    /// Returns `true` if the amount is held first and captured after delivery.
     pub const fn holds(self) -> bool {
         matches!(self, Self::Communication | Self::PreFreeze | Self::AtUpp)
     }
@@ -112,14 +112,14 @@ impl Account {
     }
 }
 
-/// How the SP treats what is bought; an SP of the UPP's is only known by what the UPP says of it.
+/// Behaviour of the SP. For a UPP order, the UPP reports the delivery result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Sp {
     Accepts,
     Refuses,
-    /// It never answers, and its time is short; the UPP then reverses.
+    /// Never responds, and has a short delivery timeout. The UPP then reverses the order.
     Silent,
-    /// It answers when it is told to.
+    /// Responds when the test allows it.
     Waiting,
 }
 
@@ -135,7 +135,7 @@ impl Sp {
         }
     }
 
-    /// The simulator's mode for it.
+    /// Returns the mode of the SP simulator.
     pub const fn mode(self) -> &'static str {
         match self {
             Self::Accepts => "accepts",
@@ -155,15 +155,15 @@ impl Sp {
 /// The operation after the purchase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Operation {
-    /// To buy.
+    /// Purchase only.
     Purchase,
-    /// To have it reversed before it was ever asked for, and then to buy.
+    /// Reversal of an order that does not exist yet, then the purchase.
     CallOffFirst,
-    /// To buy, and have that reversed before it is paid.
+    /// Purchase, then reversal before payment.
     CallOff,
-    /// To buy, and have that reversed after it was delivered and paid.
+    /// Purchase, then reversal after delivery and payment.
     Reversal,
-    /// To buy, and have a part refunded after it was delivered and paid.
+    /// Purchase, then partial refund after delivery and payment.
     Refund,
 }
 
@@ -175,7 +175,7 @@ pub enum Outcome {
     RequestLost,
     AnswerLost,
     LateAnswer,
-    /// The question, or the undoing, is not answered either.
+    /// The status query or the reversal also gets no response.
     SilentAgain,
     CaptureLost,
     CaptureDeclined,
@@ -245,41 +245,41 @@ impl Outcome {
         Self::KilledWhileRefunding,
     ];
 
-    /// In words; what happens in between is said where a cell is shorter than the peer's own rhythm.
+    /// Returns a description for the printed table.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Success => "success",
             Self::Declined => "peer declines",
-            Self::RequestLost => "peer silent, request lost, answers from then on",
-            Self::AnswerLost => "peer silent, answer lost, answers from then on",
-            Self::LateAnswer => "late answer",
-            Self::SilentAgain => "peer silent, also to the first question or undoing",
+            Self::RequestLost => "request lost once",
+            Self::AnswerLost => "response lost once",
+            Self::LateAnswer => "late response",
+            Self::SilentAgain => "response lost, first query or reversal lost",
             Self::CaptureLost => "capture lost",
             Self::CaptureDeclined => "capture declined",
             Self::SpRefuses => "SP refuses",
-            Self::SpRefusesAndGivingUpIsUnanswered => "SP refuses, peer silent when the money is given up",
+            Self::SpRefusesAndGivingUpIsUnanswered => "SP refuses, response to the release lost",
             Self::SpSilent => "SP silent",
             Self::CalledOff => "reversed while the peer is silent",
             Self::CalledOffFirst => "reversed before it was ever seen",
             Self::SentTwice => "sent twice at once, and twice again",
-            Self::NoticeLost => "notice of its end lost",
-            Self::NoticeUnanswered => "notice of its end not acknowledged",
+            Self::NoticeLost => "final webhook lost",
+            Self::NoticeUnanswered => "final webhook not acknowledged",
             Self::CardUsed => "card was used",
-            Self::CardOfTwo => "two at once by one card",
-            Self::CardOfTwoProvinces => "two of two provinces at once by one card",
+            Self::CardOfTwo => "one card used twice concurrently",
+            Self::CardOfTwoProvinces => "one card used in two provinces concurrently",
             Self::Reversed => "reversed after delivery",
             Self::ReversalLost => "reversed after delivery, request lost",
-            Self::ReversalUnanswered => "reversed after delivery, answer lost",
+            Self::ReversalUnanswered => "reversed after delivery, response lost",
             Self::ReversalDeclined => "reversed after delivery, peer declines",
             Self::Refunded => "part refunded",
             Self::RefundLost => "part refunded, request lost",
-            Self::RefundUnanswered => "part refunded, answer lost",
+            Self::RefundUnanswered => "part refunded, response lost",
             Self::RefundDeclined => "part refunded, peer declines",
-            Self::KilledAtOnce => "leaders killed: purchase on its way",
+            Self::KilledAtOnce => "leaders killed: purchase in flight",
             Self::KilledWhileAsked => "leaders killed: hold or purchase sent",
             Self::KilledWhileDelivering => "leaders killed: paid, not delivered yet",
             Self::KilledWhileCapturing => "leaders killed: delivered or checked, capture sent",
-            Self::KilledWhileUndoing => "leaders killed: called off, undoing sent",
+            Self::KilledWhileUndoing => "leaders killed: cancelled, reversal sent",
             Self::KilledWhileReversing => "leaders killed: reversal sent",
             Self::KilledWhileRefunding => "leaders killed: refund sent",
         }
@@ -332,7 +332,7 @@ impl Outcome {
         }
     }
 
-    /// Home of somebody else who tops up by the same card at the same moment.
+    /// Returns the home province of a second subscriber who uses the same card at the same time.
     pub const fn rival_of(self) -> Option<&'static str> {
         match self {
             Self::CardOfTwo => Some("44"),
@@ -341,7 +341,7 @@ impl Outcome {
         }
     }
 
-    /// Leaders are killed on its way.
+    /// Returns `true` if leaders are killed during the scenario.
     pub const fn kills(self) -> bool {
         matches!(
             self,

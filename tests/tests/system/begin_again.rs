@@ -1,4 +1,4 @@
-//! All machines of a province are lost, and it begins again from the backup of one of them, as the operator's manual has it.
+//! Restores a province from one node's backup after all its machines are lost, following the operator's manual.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -18,7 +18,7 @@ fn done(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
-/// For what is run again until it succeeds.
+/// Converts a command's output to a `Result`, for polling.
 fn tried(output: &Output) -> Result<String, String> {
     if output.status.success() { Ok(done(output)) } else { Err(printed(output)) }
 }
@@ -52,7 +52,7 @@ impl Province {
         serde_json::from_str(&text).map_err(|error| error.to_string())
     }
 
-    /// Makes the first sale, or asks for it again: the account, and the order.
+    /// Runs the idempotent first-sale script and returns the account id and the order id.
     async fn sell(&self) -> (String, String) {
         let sale =
             until("a sale", TIMEOUT, async || tried(&run(Path::new("sh"), &[&self.file("first-sale.sh")]))).await;
@@ -61,13 +61,13 @@ impl Province {
     }
 }
 
-/// Nobody else may read the file: it has secrets.
+/// Restricts a file to its owner, because it contains secrets.
 fn private(file: &str) {
     use std::os::unix::fs::PermissionsExt;
-    std::fs::set_permissions(file, std::fs::Permissions::from_mode(0o600)).expect("its owner's alone");
+    std::fs::set_permissions(file, std::fs::Permissions::from_mode(0o600)).expect("permissions are set");
 }
 
-/// The only backup in a folder.
+/// Returns the only backup in a directory.
 fn only_backup(folder: &Path) -> Result<String, String> {
     let mut found = std::fs::read_dir(folder).map_err(|error| error.to_string())?;
     let one = found.next().ok_or("none yet")?.map_err(|error| error.to_string())?;
@@ -75,7 +75,7 @@ fn only_backup(folder: &Path) -> Result<String, String> {
     Ok(one.path().to_str().expect("a plain path").to_owned())
 }
 
-/// Waits until a backup, which is empty in its first second, has log entry `least`; gives its last one.
+/// Waits until a backup contains log entry `least`, and returns its last entry. A backup is empty in its first second.
 async fn backed_up(backup: &str, least: u64) -> u64 {
     until("the entry in the backup", TIMEOUT, async || {
         let checked = tried(&run(binary::mpss(), &["backup", "verify", "--from", backup]))?;
@@ -86,7 +86,7 @@ async fn backed_up(backup: &str, least: u64) -> u64 {
 }
 
 #[tokio::test]
-async fn a_province_begins_again_from_the_backup_of_one_node() {
+async fn province_is_restored_from_one_backup() {
     let folder = TestDir::create();
     let directory = folder.path().join("province");
     let province = Province { url: format!("http://{}", init_province(&directory)), folder: directory };
@@ -96,7 +96,7 @@ async fn a_province_begins_again_from_the_backup_of_one_node() {
 
     let nodes = province.start("log");
     let (account, order) = province.sell().await;
-    // Nobody delivers it, so what comes later depends on the time.
+    // No SP delivers the order, so later entries depend on timing.
     let paid = async || {
         let statement = province.get(&format!("/v1/accounts/{account}/statement")).await?;
         let entries = statement["entries"].as_array().ok_or("a statement has entries")?;
@@ -112,7 +112,7 @@ async fn a_province_begins_again_from_the_backup_of_one_node() {
 
     for (node, number) in nodes.iter().zip(1..) {
         node.kill();
-        std::fs::remove_dir_all(province.file(&format!("node-{number}"))).expect("its data folder");
+        std::fs::remove_dir_all(province.file(&format!("node-{number}"))).expect("its data directory");
     }
     let wrong = province.file("wrong.toml");
     let own = std::fs::read_to_string(province.file("node-1.toml")).expect("settings");
@@ -135,14 +135,14 @@ async fn a_province_begins_again_from_the_backup_of_one_node() {
 
     let _nodes = province.start("log-again");
     let now = until("the statement is there again", TIMEOUT, async || paid().await).await;
-    assert_eq!(now, statement, "the history came with it");
-    assert_eq!(province.sell().await, (account.clone(), order), "the same requests have the same answers");
-    until("all three are well", TIMEOUT, async || tried(&run(binary::mpss(), &["status", "--url", &province.url])))
+    assert_eq!(now, statement, "the journal was restored");
+    assert_eq!(province.sell().await, (account.clone(), order), "repeated requests get the same responses");
+    until("all three are healthy", TIMEOUT, async || tried(&run(binary::mpss(), &["status", "--url", &province.url])))
         .await;
 }
 
 #[test]
-fn what_only_another_province_still_knows_is_named() {
+fn clearing_lists_items_lost_by_a_restore() {
     with_country(plan(&["44", "51"], 1), restore_to_an_earlier_entry);
 }
 
@@ -156,7 +156,7 @@ async fn restore_to_an_earlier_entry(trade: Trade<'_>) {
         let sp = trade.admit_sp(serving, &format!("sp-{serving}")).await;
         shops.push((serving, visitor, trade.publish(serving, &Goods::new(&sp, "tea", "roaming", 300)).await));
     }
-    // One purchase each way at one price: the sums of both provinces agree whether they are lost or not.
+    // One purchase in each direction at the same price, so the totals agree even if both are lost.
     let buy_both_ways = async |turn: &str| {
         let mut orders = Vec::new();
         for (serving, visitor, product) in &shops {

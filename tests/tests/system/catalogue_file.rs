@@ -1,5 +1,5 @@
-//! A file of goods with planted errors (product §3, source §6.2): exactly those are refused, by line and
-//! column; sent again it makes nothing twice, whoever is asked and whoever dies meanwhile.
+//! Product file uploads (product §3, source §6.2). Exactly the planted errors are refused, by line and column, and a
+//! repeated upload creates no duplicates, on any node and across a leader failure.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -11,13 +11,13 @@ use mpss_tests::trade::{Goods, Trade};
 use mpss_tests::{books, patience};
 use serde_json::{Value, json};
 
-/// Lines of a file in the gate and in the full tier.
+/// File sizes in lines, for the default tier and the full tier.
 const SMALL: u64 = 2_000;
 const LARGE: u64 = 10_000;
 const PLANTED: u64 = 37;
 
-/// Every kind of error: the code and the column that must be blamed, and the line. `{r}` stands for a reference of its
-/// own, `{sp}` for the SP, `{idle}` for one that is suspended.
+/// Every kind of error: expected code, expected column, and the line. `{r}` is a unique reference, `{sp}` the SP and
+/// `{idle}` a suspended SP.
 const KINDS: [(&str, &str, &str); 20] = [
     ("invalid_amount", "price", "{r},{sp},thing,lottery,local,-1.00,"),
     ("invalid_amount", "price", "{r},{sp},thing,lottery,local,1.001,"),
@@ -41,7 +41,7 @@ const KINDS: [(&str, &str, &str); 20] = [
     ("invalid_text", "line", "{r},{sp},\"thing,lottery,local,1.00,"),
 ];
 
-/// A file, and what must be said of its planted lines.
+/// A product file, and the expected code and column of each planted error.
 struct File {
     text: String,
     wrong: BTreeMap<u64, (&'static str, &'static str)>,
@@ -50,7 +50,7 @@ struct File {
 fn file(sp: &str, idle: &str, lines: u64) -> File {
     let mut text = "reference,sp_id,title,application,scope,price,delivery_deadline_ms\r\n".to_owned();
     let mut wrong = BTreeMap::new();
-    // The first and the last line, and between them as evenly as it goes.
+    // Errors go on the first and last lines and evenly in between.
     let planted: BTreeMap<u64, usize> =
         (0..PLANTED).map(|turn| (2 + turn * (lines - 1) / (PLANTED - 1), turn as usize % KINDS.len())).collect();
     for line in 2..lines + 2 {
@@ -71,7 +71,7 @@ fn file(sp: &str, idle: &str, lines: u64) -> File {
     File { text, wrong }
 }
 
-/// What came of a file that was sent: the lines that were told of, and the counts, unless it broke off.
+/// Response to an upload: the result of each line, and the totals unless the stream broke off.
 #[derive(Default)]
 struct Told {
     lines: Vec<Value>,
@@ -94,13 +94,14 @@ impl Told {
         taken.collect()
     }
 
-    /// True when everything has its end.
+    /// Returns `true` if every line has a final result.
     fn is_over(&self) -> bool {
         self.counts.as_ref().is_some_and(|counts| counts["come_again"] == 0)
     }
 }
 
-/// Sends a file and listens until it is over or the node is gone; `on_line` sees how many lines were told so far.
+/// Uploads a file and reads the response until it ends or the node dies. `on_line` receives the number of results so
+/// far.
 async fn send(country: &Country, node: &Node, key: &str, file: &File, mut on_line: impl FnMut(usize)) -> Told {
     let mut told = Told::default();
     let (client, url) = country.operator_listener(node).expect("the root certificate");
@@ -137,13 +138,13 @@ async fn send_to_the_end(country: &Country, node: &Node, key: &str, file: &File)
         if told.is_over() {
             return (told, tries + 1);
         }
-        assert!(tries < 600, "a file never comes to its end");
+        assert!(tries < 600, "the upload never completes");
         pace.tick().await;
     }
     unreachable!("it ends")
 }
 
-/// The products of an SP, by every page of the list.
+/// Counts the products of an SP over all pages.
 async fn count_of(trade: Trade<'_>, sp: &str) -> usize {
     let (mut count, mut cursor) = (0, String::new());
     loop {
@@ -156,7 +157,7 @@ async fn count_of(trade: Trade<'_>, sp: &str) -> usize {
     }
 }
 
-/// An SP, and one that is suspended.
+/// Admits an active SP and a suspended one.
 async fn sps(trade: Trade<'_>, name: &str) -> (String, String) {
     let (sp, idle) = (trade.admit_sp("44", name).await, trade.admit_sp("44", &format!("idle-{name}")).await);
     let suspend = endpoints::suspend_sp(&idle).with_key(format!("suspend-{name}"));
@@ -165,7 +166,7 @@ async fn sps(trade: Trade<'_>, name: &str) -> (String, String) {
 }
 
 #[test]
-fn exactly_the_planted_lines_are_refused_and_again_the_same() {
+fn file_uploaded_three_times_gives_the_same_result() {
     upload_three_times(SMALL);
 }
 
@@ -194,7 +195,7 @@ fn upload_three_times(lines: u64) {
         assert_eq!(first.counts, Some(json!({"taken": lines - PLANTED, "refused": PLANTED, "come_again": 0})));
         assert_eq!(count_of(trade, &sp).await as u64, lines - PLANTED);
 
-        // Again, to the leader, under its key and under another one: the same answers, nothing new.
+        // Uploading to the leader, with the same key or a new one, gives the same results and creates nothing.
         let leader = trade.country.leader("44").await;
         for key in ["planted", "planted-again"] {
             let begun = Instant::now();
@@ -208,7 +209,7 @@ fn upload_three_times(lines: u64) {
 }
 
 #[test]
-fn a_file_goes_on_when_the_leader_dies_in_the_middle() {
+fn upload_completes_after_leader_is_killed() {
     kill_leader_during_upload(SMALL);
 }
 
@@ -228,21 +229,21 @@ fn kill_leader_during_upload(lines: u64) {
             let asked = if to_leader { leader.clone() } else { trade.country.follower("44").await };
             let mut killed = false;
             let first = send(trade.country, &asked, &name, &file, |told| {
-                // Whether it is the node that answers or the one behind it, it dies in the middle.
+                // Kill the leader mid-upload, whether it serves the request itself or a follower forwards to it.
                 if told as u64 == lines * 15 / 100 {
                     leader.process.kill();
                     killed = true;
                 }
             })
             .await;
-            assert!(killed, "the file was over before it had begun: {} lines", first.lines.len());
+            assert!(killed, "the upload ended before the kill: {} lines", first.lines.len());
             let before: Vec<_> = first.products().into_iter().map(|(line, id)| (line, id.to_owned())).collect();
             let survivor = trade.country.leader("44").await;
             let (told, tries) = send_to_the_end(trade.country, &survivor, &name, &file).await;
             leader.process.start();
             trade.country.ready(&leader).await;
             eprintln!(
-                "asked the {}: {} of {} lines were taken when the leader died; over with {tries} more, {}",
+                "sent to the {}: {} of {} lines were accepted when the leader died; {tries} more attempts, {}",
                 if to_leader { "leader" } else { "follower" },
                 before.len(),
                 first.lines.len(),
@@ -250,7 +251,7 @@ fn kill_leader_during_upload(lines: u64) {
             );
             assert_eq!(told.refused(), file.wrong.iter().map(|(line, what)| (*line, *what)).collect());
             assert_eq!(told.products().len() as u64, lines - PLANTED);
-            // What was told as taken stays what it was, and there is one of each.
+            // Accepted lines keep their product ids and are not duplicated.
             let products = told.products();
             assert!(before.iter().all(|(line, id)| products[line] == id));
             assert_eq!(count_of(trade, &sp).await as u64, lines - PLANTED);
@@ -260,7 +261,7 @@ fn kill_leader_during_upload(lines: u64) {
 }
 
 #[test]
-fn national_goods_are_shown_while_the_national_platform_is_down() {
+fn national_products_are_listed_while_national_platform_is_down() {
     with_country(plan(&["44"], 3), async |trade| {
         let sp = trade.admit_sp(NATIONAL, "airline").await;
         let flight = trade.publish(NATIONAL, &Goods::new(&sp, "flight", "national", 100)).await;
@@ -284,7 +285,8 @@ fn national_goods_are_shown_while_the_national_platform_is_down() {
         until("both are shown", vec![flight.clone(), train.clone()]).await;
         let national = trade.country.nodes_of(NATIONAL).remove(0);
         patience::until("the province has copies", TIMEOUT, async || {
-            // It counts changes from when every replica can keep copies, which may be after the goods were published.
+            // Changes are counted from the time when all replicas support copies, which may be after the products were
+            // published.
             let newest = trade.ask(NATIONAL, &Request::get("/v1/national-goods")).await?.body["newest"].clone();
             let body = trade.ask("44", &endpoints::catalogue("18900000001")).await?.body;
             let all = newest.as_u64() > Some(0) && body["national_upto"] == newest;
@@ -293,7 +295,7 @@ fn national_goods_are_shown_while_the_national_platform_is_down() {
         .await;
         national.process.kill();
         until("both are shown without it", vec![flight.clone(), train.clone()]).await;
-        // And so they are after everybody in the province was gone as well.
+        // The copies also survive a restart of the whole province.
         let nodes = trade.country.nodes_of("44");
         nodes.iter().for_each(|node| node.process.kill());
         nodes.iter().for_each(|node| node.process.start());

@@ -1,7 +1,7 @@
-//! A short chaos run over every fault there is: kills, stops, a bad network, full disks, failing syncs.
+//! A short chaos run with every fault: kills, stops, network faults, full disks and failing syncs.
 //!
-//! Needs root and `strace`; without them it fails and says so, because a run without a fault would look
-//! like one that survived it. `MPSS_TEST_SEED` selects other random choices.
+//! Needs root and `strace`, and fails without them, because a run without a fault would look like one that survived it.
+//! `MPSS_TEST_SEED` selects other random choices.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -32,7 +32,7 @@ fn plan(mpss: &Path, directory: &TestDir, seed: u64, seconds: u64, faults: &[Fau
 
 #[test]
 #[ignore = "full tier: needs root and strace"]
-fn nothing_acknowledged_is_lost_in_any_weather() {
+fn no_acknowledged_write_is_lost_under_any_fault() {
     let seed = Seeded::from_environment().bits() % 1_000_000;
     let folder = TestDir::create();
     let report = run(&plan(binary::mpss(), &folder, seed, 40, &Fault::ALL)).unwrap_or_else(|why| panic!("{why}"));
@@ -41,15 +41,15 @@ fn nothing_acknowledged_is_lost_in_any_weather() {
     assert_eq!(report.exit_code(), 0, "{told}");
     assert!(report.blows.values().all(|struck| struck.hit > 0), "{told}");
     assert!(report.met.no_room > 0 && report.met.io_errors > 0 && report.met.refused + report.met.broken > 0, "{told}");
-    assert!(report.checked.orders >= ORDERS_MIN as u64, "too little was bought to say anything: {told}");
+    assert!(report.checked.orders >= ORDERS_MIN as u64, "too few orders: {told}");
     assert_eq!(report.checked.replicas, report.nodes, "{told}");
 }
 
-/// A product that loses its disk whenever it is started again: the run must find it, whether it is the
-/// group that does not take such a replica back or the acknowledged orders that are gone.
+/// Runs a wrapper that deletes the data directory on every start. The run must detect it, either because the group
+/// rejects the replica or because acknowledged orders are missing.
 #[test]
 #[ignore = "full tier: tests the chaos run itself"]
-fn a_product_that_forgets_is_found() {
+fn data_loss_on_restart_is_detected() {
     const FORGETFUL: &str = r#"#!/bin/sh
 if [ "$1" = test-node ]; then
     data=$(sed -n 's/^node.data_dir = "\(.*\)"$/\1/p' "$3")
@@ -66,5 +66,5 @@ exec MPSS "$@"
     let told = report.told();
     eprintln!("{told}");
     assert_eq!(report.exit_code(), 1, "{told}");
-    assert!(told.contains("again         mpss-chaos --seed=1"), "{told}");
+    assert!(told.contains("rerun         mpss-chaos --seed=1"), "{told}");
 }

@@ -1,5 +1,5 @@
-//! The demonstration, as a person would run it: every step of its day is told, the books hold, and
-//! it fails when they are broken on purpose.
+//! `mpss demo` and `mpss sandbox` as a user runs them: every step is printed, the ledgers balance, and a deliberate
+//! ledger bug is detected.
 
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
@@ -40,9 +40,9 @@ fn told(output: &Output) -> String {
     format!("{}\n{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr))
 }
 
-/// What the day must show, each by the words that one of its lines holds.
+/// Required steps, each with the fragments that one output line must contain.
 const STEPS: &[(&str, &[&str])] = &[
-    ("goods are reviewed by somebody else", &["decided_by_maker"]),
+    ("products are reviewed by a second user", &["decided_by_maker"]),
     ("accounts are opened, money comes in", &["opens an account", "tops up", "+500.00"]),
     ("a local purchase", &["陈静 广东", "buys 体彩大乐透", "paid, delivered"]),
     ("the same product refused to a visitor", &["李娜 北京", "tries 体彩大乐透", "in 广东", "not_visible"]),
@@ -53,35 +53,35 @@ const STEPS: &[(&str, &[&str])] = &[
     ("a national purchase from Sichuan", &["全国话费卡", "in 四川", "debited at home 四川"]),
     ("a transfer between provinces", &["陈静 广东", "sends 张丽", "in 四川"]),
     ("a purchase on the phone bill", &["陈静 广东", "体彩大乐透", "on the phone bill: paid, delivered"]),
-    ("what the ISMP has of it", &["ISMP", "1000.00 → 994.00"]),
-    ("a card that takes at once", &["李娜 北京", "from the bank: debited at home 北京"]),
-    ("a card on which is held first", &["刘洋 四川", "from the bank: debited at home 四川"]),
-    ("what the bank has of both", &["银行", "10000.00 → 9920.00"]),
+    ("the balance at the ISMP", &["ISMP", "1000.00 → 994.00"]),
+    ("a real-time card", &["李娜 北京", "from the bank: debited at home 北京"]),
+    ("a pre-freeze card", &["刘洋 四川", "from the bank: debited at home 四川"]),
+    ("the balances at the bank", &["银行", "10000.00 → 9920.00"]),
     ("an order of the UPP", &["李娜 北京", "buys 机票 at the UPP", "debited at home 北京", "-26.00"]),
     ("it is delivered and confirmed", &["统一支付平台", "UPP-1-0: its SP delivers, and it confirms"]),
     ("another one is reversed", &["统一支付平台", "UPP-2-0: its SP refuses, and it reverses", "+18.00"]),
-    ("and never paid again", &["asks for UPP-2-0 once more", "already_reversed"]),
+    ("and never paid again", &["requests UPP-2-0 again", "already_reversed"]),
     ("what the UPP is owed", &["due_to:upp", "-26.00"]),
-    ("a one-time payment code", &["陈静 广东", "asks for a payment code: 5144"]),
-    ("a gate that wants more than it is for", &["地铁闸机", "amount_above_code"]),
+    ("a one-time payment code", &["陈静 广东", "requests a payment code: 5144"]),
+    ("a charge above the code's amount", &["地铁闸机", "amount_above_code"]),
     ("a gate that is paid by it", &["地铁闸机", "paid by 陈静, opens", "-4.00"]),
     ("a code that was used", &["地铁闸机", "payment_code_used"]),
-    ("a bill is asked for", &["asks for bill", "86.50 due"]),
+    ("a bill is queried", &["queries bill", "86.50 due"]),
     ("a bill is paid", &["buys 电费", "paid, delivered", "-86.50"]),
     ("a bill is not paid again", &["电费", "bill_paid"]),
     ("a card is sold and shown", &["sees the card", "the same card"]),
-    ("a card that is not there", &["游戏点卡", "out_of_stock"]),
+    ("a card that is out of stock", &["游戏点卡", "out_of_stock"]),
     ("a ticket lets one in", &["checks it: 话剧票", "let in"]),
     ("a ticket checked twice", &["checks it again (first:", "ticket_used"]),
-    ("a ticket that was given back", &["ticket_void"]),
+    ("a refunded ticket", &["ticket_void"]),
     ("an award", &["陈静 广东", "wins: prize 50.00", "+50.00"]),
     ("the same award again", &["the same award, paid once"]),
     ("too little money", &["insufficient_funds"]),
-    ("more than one payment may be", &["per_payment_limit_exceeded"]),
-    ("more than a day may have", &["daily_limit_exceeded"]),
+    ("the per-payment limit", &["per_payment_limit_exceeded"]),
+    ("the daily limit", &["daily_limit_exceeded"]),
     ("a wrong password", &["wrong_password"]),
     ("a locked password", &["right password", "password_locked"]),
-    ("a number that is none", &["unknown_number"]),
+    ("an unassigned number", &["unknown_number"]),
     ("another operator's number", &["foreign_operator"]),
     ("a suspended SP", &["sp_suspended"]),
     ("the same request again", &["sends the same request again", "paid once"]),
@@ -102,7 +102,7 @@ const STEPS: &[(&str, &[&str])] = &[
     ("replicas agree", &["12 replicas agree"]),
 ];
 
-/// Each step in one line. In a terminal the words of a step are broken, and stand below each other beside its figures.
+/// Joins the wrapped lines of each step into one line.
 fn whole_steps(text: &str) -> Vec<String> {
     const FIGURES_FROM: usize = 81;
     let mut steps: Vec<(String, String)> = Vec::new();
@@ -123,7 +123,7 @@ fn whole_steps(text: &str) -> Vec<String> {
 }
 
 #[test]
-fn the_scripted_day_is_told_and_ends_well() {
+fn scripted_day_prints_all_steps_and_succeeds() {
     let output = run(binary::mpss(), &[]);
     let text = told(&output);
     assert!(output.status.success(), "{:?}\n{text}", output.status);
@@ -132,13 +132,13 @@ fn the_scripted_day_is_told_and_ends_well() {
     let steps = whole_steps(&text);
     let shown = |words: &[&str]| steps.iter().any(|line| words.iter().all(|word| line.contains(word)));
     let missing: Vec<_> = STEPS.iter().filter(|(_, words)| !shown(words)).map(|(step, _)| step).collect();
-    assert!(missing.is_empty(), "not told: {missing:?}\n{text}");
+    assert!(missing.is_empty(), "not printed: {missing:?}\n{text}");
     let timed = text.lines().filter(|line| line.contains('✓') && line.trim_end().ends_with(" ms")).count();
     assert!(timed > 40, "steps say how long they took: {timed} do\n{text}");
 }
 
 #[test]
-fn broken_books_are_found() {
+fn broken_ledger_is_detected() {
     let output = run(binary::mpss(), &["--break", "books"]);
     let text = told(&output);
     assert_eq!(output.status.code(), Some(1), "{text}");
@@ -148,13 +148,13 @@ fn broken_books_are_found() {
     );
 }
 
-/// What follows `before` in a text, up to a blank or a quotation mark.
+/// Returns the text after `before`, up to a space, newline or quotation mark.
 fn after<'a>(text: &'a str, before: &str) -> Option<&'a str> {
     text.split(before).nth(1)?.split([' ', '\n', '"']).next()
 }
 
 #[tokio::test]
-async fn whoever_starts_it_can_be_everybody_and_kill_a_leader() {
+async fn start_page_signs_in_each_role_and_kills_a_leader() {
     let folder = TestDir::create();
     let data = folder.path().join("nation");
     let arguments = ["demo", "--starts-at", STARTS_AT, "--data-dir", data.to_str().expect("a plain path")];
@@ -168,14 +168,14 @@ async fn whoever_starts_it_can_be_everybody_and_kill_a_leader() {
         after(&printed, "\nOpen ").map(str::to_owned).ok_or(printed)
     })
     .await;
-    assert!(!demo.log().contains('✗'), "the day is as it must be:\n{}", demo.log());
+    assert!(!demo.log().contains('✗'), "no step failed:\n{}", demo.log());
 
     let browser = reqwest::Client::builder().no_proxy().redirect(reqwest::redirect::Policy::none()).build();
     let browser = browser.expect("a client");
     for (who, is_theirs) in
         [("subscriber", "Available balance"), ("seller", "My products"), ("reviewer", "Product review")]
     {
-        let signed_in = browser.post(format!("{page}be/{who}")).send().await.expect("an answer");
+        let signed_in = browser.post(format!("{page}be/{who}")).send().await.expect("a response");
         let headers = signed_in.headers();
         let next = headers.get(LOCATION).and_then(|next| next.to_str().ok()).expect("it leads on").to_owned();
         let cookies = headers.get_all(SET_COOKIE).iter().filter_map(|cookie| cookie.to_str().ok()?.split(';').next());
@@ -183,12 +183,12 @@ async fn whoever_starts_it_can_be_everybody_and_kill_a_leader() {
         // Staff are redirected once more, to the first page of their role.
         let follower = reqwest::Client::builder().no_proxy().build().expect("a client");
         let theirs = follower.get(next).header(COOKIE, cookies.join("; ")).header(ACCEPT_LANGUAGE, "en");
-        let theirs = theirs.send().await.expect("an answer").text().await.expect("a page");
+        let theirs = theirs.send().await.expect("a response").text().await.expect("a page");
         assert!(theirs.contains(is_theirs), "{who}: {theirs}");
     }
 
     let seen = async || {
-        let page = browser.get(&page).header(ACCEPT_LANGUAGE, "en").send().await.expect("an answer");
+        let page = browser.get(&page).header(ACCEPT_LANGUAGE, "en").send().await.expect("a response");
         page.text().await.expect("a page")
     };
     let shows = async |what: &str, all: &[&str]| {
@@ -200,14 +200,14 @@ async fn whoever_starts_it_can_be_everybody_and_kill_a_leader() {
     };
     let balanced = "Debits equal credits in each province";
     shows("people buy, and the books balance", &["sold in", "¥", balanced]).await;
-    browser.post(format!("{page}kill-leader")).send().await.expect("an answer");
+    browser.post(format!("{page}kill-leader")).send().await.expect("a response");
     shows("another leads, and the killed one comes back", &["took over after", "it is back", balanced]).await;
 
     demo.terminate();
     assert!(demo.ended(TIMEOUT).await.success(), "{}", demo.log_tail());
 }
 
-/// A demo or a sandbox that began at noon of 2026-11-23, as a tester drives it.
+/// A running demo or sandbox whose business time started at noon on 2026-11-23.
 struct Driven {
     _process: Process,
     _folder: TestDir,
@@ -247,17 +247,17 @@ impl Driven {
 
     async fn done(&self, doors: &[String], path: &str, body: Value) -> Response {
         let ask = Request::post(path, body).with_key(format!("key-{}", self.keys.fetch_add(1, Ordering::Relaxed)));
-        let answer = self.client.send_within(doors, &ask, TIMEOUT).await.expect("an answer");
+        let answer = self.client.send_within(doors, &ask, TIMEOUT).await.expect("a response");
         assert!(answer.is_success(), "{path}: {}", answer.body);
         answer
     }
 
     async fn set_clock(&self, body: Value) -> Response {
         let client = development::client("test").recording().with_attempt_timeout(TIMEOUT);
-        client.send_once(self.simulator("clock"), &Request::put("/simulator/clock", body)).await.expect("an answer")
+        client.send_once(self.simulator("clock"), &Request::put("/simulator/clock", body)).await.expect("a response")
     }
 
-    /// Kind and amount of each line of a party's file, the total too.
+    /// Returns the kind and amount of each line in a party's reconciliation file, including the total.
     async fn books(&self, party: &str, day: &str) -> Vec<String> {
         let client = reqwest::Client::builder().no_proxy().build().expect("a client");
         let answer = client.get(format!("{}/simulator/books/{day}", self.simulator(party))).send().await;
@@ -268,7 +268,7 @@ impl Driven {
 }
 
 #[tokio::test]
-async fn a_tester_moves_the_day_stops_a_node_and_reads_the_books_of_the_sp() {
+async fn sandbox_controls_clock_and_nodes_and_serves_sp_records() {
     let sandbox = Driven::start("sandbox").await;
     let (doors, clock) = (sandbox.doors(), [sandbox.simulator("clock").to_owned()]);
     let purchase = json!({
@@ -281,7 +281,7 @@ async fn a_tester_moves_the_day_stops_a_node_and_reads_the_books_of_the_sp() {
         let shown = sandbox.client.send_once(&doors[0], &Request::get(format!("/v1/orders/{order}"))).await?;
         if shown.body["status"] == "delivered" { Ok(()) } else { Err(shown.body.to_string()) }
     };
-    until("a notice that is signed by the real clock is taken", TIMEOUT, delivered).await;
+    until("a webhook signed with the system clock is accepted", TIMEOUT, delivered).await;
 
     sandbox.done(&clock, "/simulator/nodes/44-1/stop", json!({})).await;
     assert!(sandbox.client.send_once(&doors[0], &Request::get("/healthz")).await.is_err());
@@ -290,14 +290,14 @@ async fn a_tester_moves_the_day_stops_a_node_and_reads_the_books_of_the_sp() {
     assert_eq!(sandbox.set_clock(json!({ "at": "2026-11-25T00:00:00Z", "province": "51" })).await.status, 400);
     sandbox.done(&clock, "/simulator/nodes/44-1/start", json!({})).await;
 
-    let refund = json!({ "amount": "1.00", "reason": "buyer asked" });
+    let refund = json!({ "amount": "1.00", "reason": "buyer request" });
     sandbox.done(&doors[..1], &format!("/v1/orders/{order}/refunds"), refund).await;
     assert_eq!(sandbox.books("sp", "2026-11-23").await, ["sale 400", "total 400"]);
     assert_eq!(sandbox.books("sp", "2026-11-24").await, ["refund 100", "total 100"]);
 }
 
 #[tokio::test]
-async fn the_bank_and_the_upp_of_the_demo_keep_books_by_the_moved_clock() {
+async fn demo_bank_and_upp_records_follow_the_clock() {
     const MSISDN: &str = "13300046201";
     let demo = Driven::start("demo").await;
     let [bank, upp] = ["bank", "upp"].map(|name| [demo.simulator(name).to_owned()]);

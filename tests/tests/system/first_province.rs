@@ -1,5 +1,5 @@
-//! A province of one's own, as `mpss init` has one type it: settings, three nodes, the first sale; and what is said when a
-//! node is missing, a secret was pasted wrongly, or a file was copied and its number forgotten.
+//! Follows the instructions of `mpss init`: settings, three nodes and the first sale. Also checks the diagnostics for a
+//! missing node, a mistyped secret, and a copied file with the wrong node number.
 
 use std::path::Path;
 
@@ -9,7 +9,7 @@ use mpss_tests::patience::until;
 
 use crate::init::{get, init_province, printed, run, serve};
 
-/// Settings with another pepper.
+/// Returns the settings in `file` with a different pepper.
 fn reversed_pepper(file: &str) -> String {
     let own = std::fs::read_to_string(file).expect("settings");
     let pepper = own.split("[password.peppers]\n1 = \"").nth(1).expect("a pepper").split('"').next().expect("its end");
@@ -17,7 +17,7 @@ fn reversed_pepper(file: &str) -> String {
 }
 
 #[tokio::test]
-async fn what_init_writes_is_a_province_that_sells() {
+async fn init_creates_a_working_province() {
     let folder = TestDir::create();
     let first = folder.path().join("first");
     let file = |name: &str| first.join(name).to_str().expect("a plain path").to_owned();
@@ -30,7 +30,7 @@ async fn what_init_writes_is_a_province_that_sells() {
 
     let one = node(1);
     one.start();
-    until("the first node says for whom it waits", TIMEOUT, async || {
+    until("the first node names the missing peers", TIMEOUT, async || {
         let log = one.log();
         let is_told =
             log.contains(&format!("no leader: node 2 at http://{}:", address.ip())) && log.contains("node 3 at");
@@ -48,8 +48,8 @@ async fn what_init_writes_is_a_province_that_sells() {
     let sale = until("the first sale is made", TIMEOUT, &sell).await;
     let order = String::from_utf8_lossy(&sale.stdout).lines().last().unwrap_or_default().to_owned();
     assert!(order.starts_with('O'), "{}", printed(&sale));
-    let again = until("it is asked for again", TIMEOUT, &sell).await;
-    assert_eq!(again.stdout, sale.stdout, "the same requests have the same answers");
+    let again = until("the sale is repeated", TIMEOUT, &sell).await;
+    assert_eq!(again.stdout, sale.stdout, "repeated requests get the same responses");
 
     let status = until("one address is enough to see the group", TIMEOUT, async || {
         let status = run(binary::mpss(), &["status", "--url", &url]);
@@ -66,7 +66,7 @@ async fn what_init_writes_is_a_province_that_sells() {
     }
 
     three.kill();
-    // Only nodes that know a leader are compared with.
+    // Secrets are compared only with nodes that know a leader.
     until("one of the other two leads", TIMEOUT, async || {
         let status = run(binary::mpss(), &["status", "--json", "--url", &url]);
         let seen: serde_json::Value = serde_json::from_slice(&status.stdout).map_err(|_| printed(&status))?;
@@ -95,9 +95,9 @@ async fn what_init_writes_is_a_province_that_sells() {
     let status = run(binary::mpss(), &["status", "--url", &url]);
     assert!(printed(&status).contains("unreachable") && !status.status.success(), "{}", printed(&status));
 
-    // Its log is no older than that of the others, and yet it is gone; and with one of three nothing can be sold.
+    // Node 3 must be reported as unreachable although its log is current. A single node of three is not ready.
     let asks = async |path: &str| get(&format!("{url}{path}")).await;
-    until("the group says who is gone", TIMEOUT, async || {
+    until("the group reports the missing node", TIMEOUT, async || {
         let (_, cluster) = asks("/v1/cluster").await?;
         let (_, page) = asks("/").await?;
         if cluster.contains("unreachable") && page.contains("unreachable") { Ok(()) } else { Err(cluster) }
@@ -107,11 +107,11 @@ async fn what_init_writes_is_a_province_that_sells() {
         let (status, why) = asks("/readyz").await?;
         if status == wanted { Ok(()) } else { Err(why) }
     };
-    until("two of three go on", TIMEOUT, async || readiness_is(200).await).await;
+    until("two of three nodes are ready", TIMEOUT, async || readiness_is(200).await).await;
     two.kill();
     until("a node without a quorum is not ready", TIMEOUT, async || readiness_is(503).await).await;
 
-    // When all nodes have the same wrong secret, nobody is left to compare with.
+    // Without a running peer, the secret is compared with the node's own record.
     one.kill();
     std::fs::write(file("node-2.toml"), reversed_pepper(&file("node-2.toml"))).expect("settings");
     let refused = run(binary::mpss(), &["serve", "--config", &file("node-2.toml")]);

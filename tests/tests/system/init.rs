@@ -14,7 +14,7 @@ use mpss_tests::{binary, clock, ports};
 /// Three nodes with four ports each, ten apart.
 const PORTS: u16 = 24;
 
-/// Runs a program to completion.
+/// Runs a command to completion.
 pub(crate) fn run(program: &Path, arguments: &[&str]) -> Output {
     Command::new(program).args(arguments).env("no_proxy", "*").output().expect("the program starts")
 }

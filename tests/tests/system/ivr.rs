@@ -1,7 +1,7 @@
-//! A caller hears the balance, freezes the account, is refused when buying, thaws it and confirms an order by voice: a
-//! scripted gateway brings each step to a province of three replicas, whose leader is killed between two steps.
+//! IVR calls through a scripted gateway: balance query, freeze, a refused purchase, unfreeze, and order confirmation.
+//! The leader is killed between steps.
 
-#![allow(clippy::print_stdout, reason = "what was said is what is to be shown")]
+#![allow(clippy::print_stdout, reason = "the test prints a summary")]
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -25,7 +25,7 @@ fn country() -> Plan {
         .set(format!("ivr_gateways.gz_1.key = \"{}\"", "7c".repeat(32)))
 }
 
-/// A call as the gateway holds it.
+/// The gateway's state of a call.
 struct Caller<'a> {
     trade: Trade<'a>,
     call: &'a str,
@@ -46,7 +46,7 @@ impl<'a> Caller<'a> {
         Self { trade, call, from, started_at, step: 1, state: None }
     }
 
-    /// The present step, once more or for the first time.
+    /// Sends the current step, possibly again.
     async fn brings(&self, digits: Option<&str>) -> Response {
         let path = format!("/v1/ivr/calls/{}/steps", self.call);
         let body = json!({
@@ -57,7 +57,7 @@ impl<'a> Caller<'a> {
         self.trade.must("44", &Request::post(path, body).with_key(key).signed(&GATEWAY_KEY)).await
     }
 
-    /// The step whose answer was `answer` is over; says what was said.
+    /// Advances to the next step and returns the prompt ids of `answer`.
     fn goes_on(&mut self, answer: &Response) -> Vec<String> {
         self.step += 1;
         self.state = answer.body["state"].as_str().map(str::to_owned);
@@ -65,7 +65,7 @@ impl<'a> Caller<'a> {
         parts.iter().filter_map(|part| Some(part["id"].as_str()?.to_owned())).collect()
     }
 
-    /// Keys one after the other; gives what the last answer says.
+    /// Sends one step per entry of `keys` and returns the prompt ids and body of the last response.
     async fn plays(&mut self, keys: &[Option<&str>]) -> (Vec<String>, Value) {
         let mut last = (Vec::new(), Value::Null);
         for digits in keys {
@@ -76,9 +76,9 @@ impl<'a> Caller<'a> {
     }
 }
 
-/// The code of the text that asks the subscriber.
+/// Waits for the confirmation request SMS and returns its code.
 async fn code_sent_to(trade: Trade<'_>, msisdn: &str) -> String {
-    patience::until("the subscriber is asked by text", TIMEOUT, async || {
+    patience::until("the confirmation SMS arrives", TIMEOUT, async || {
         let inbox = trade.country.texts_of(msisdn).await;
         let texts = inbox["texts"].as_array().cloned().unwrap_or_default();
         texts.iter().rev().find_map(|text| code_in(text["text"].as_str()?)).ok_or_else(|| inbox.to_string())
@@ -86,16 +86,16 @@ async fn code_sent_to(trade: Trade<'_>, msisdn: &str) -> String {
     .await
 }
 
-/// The six digits behind the Y of a text that asks.
+/// Extracts the six-digit code from a confirmation request SMS.
 fn code_in(text: &str) -> Option<String> {
     let (_, behind) = text.split_once("请回复Y")?;
     let digits: String = behind.chars().take(6).collect();
     (digits.len() == 6 && digits.bytes().all(|digit| digit.is_ascii_digit())).then_some(digits)
 }
 
-/// How often words were told to a number by text, once they were.
+/// Waits until exactly one SMS to `msisdn` contains `words`.
 async fn told_by_text(trade: Trade<'_>, msisdn: &str, words: &str) {
-    patience::until(&format!("{words} is told by text"), TIMEOUT, async || {
+    patience::until(&format!("an SMS contains {words}"), TIMEOUT, async || {
         let inbox = trade.country.texts_of(msisdn).await.to_string();
         if inbox.matches(words).count() == 1 { Ok(()) } else { Err(inbox) }
     })
@@ -103,7 +103,7 @@ async fn told_by_text(trade: Trade<'_>, msisdn: &str, words: &str) {
 }
 
 #[test]
-fn a_call_goes_on_when_the_leader_dies_between_two_steps() {
+fn call_survives_leader_failure_between_steps() {
     with_country(country(), async |trade| {
         let sp = trade.admit_sp("44", "by-voice").await;
         let product = trade.publish("44", &Goods::new(&sp, "a film", "local", PRICE)).await;
@@ -115,14 +115,14 @@ fn a_call_goes_on_when_the_leader_dies_between_two_steps() {
         assert_eq!(says[..4], ["account_virtual", "status_active", "available", "amount"], "{answer}");
         assert_eq!(answer["prompts"][3]["value"], json!(yuan(MONEY)));
 
-        // Between the question for the password and the answer the leader dies.
+        // Kill the leader between the password prompt and the input.
         let (says, _) = call.plays(&[Some("2")]).await;
         assert_eq!(says, ["enter_password"]);
         let leader = trade.country.leader("44").await;
         leader.process.kill();
         let frozen = call.brings(Some(PASSWORD)).await;
         let again = call.brings(Some(PASSWORD)).await;
-        assert_eq!(again.body, frozen.body, "the step comes again and gets the same answer");
+        assert_eq!(again.body, frozen.body, "a repeated step gets the same response");
         assert_eq!(call.goes_on(&frozen)[0], "account_frozen", "{}", frozen.body);
         leader.process.start();
         trade.country.ready(&leader).await;
@@ -133,7 +133,7 @@ fn a_call_goes_on_when_the_leader_dies_between_two_steps() {
                 Errand { ask: purchase("buys", &caller, &product, None), kind: Kind::Purchase { sp_accepts: true } },
             )
             .await
-            .expect("answered");
+            .expect("a response");
         assert_eq!((refused.status, refused.code()), (422, "account_frozen"), "{}", refused.body);
         assert_eq!(trade.balance("44", &account).await, MONEY);
 
@@ -147,7 +147,8 @@ fn a_call_goes_on_when_the_leader_dies_between_two_steps() {
             "channel": "ivr",
         });
         let ask = Request::post("/v1/orders", body).with_key("order");
-        let taken = trade.run("44", Errand { ask, kind: Kind::Purchase { sp_accepts: true } }).await.expect("answered");
+        let taken =
+            trade.run("44", Errand { ask, kind: Kind::Purchase { sp_accepts: true } }).await.expect("a response");
         assert_eq!(
             (taken.status, taken.expect_text("status").as_str()),
             (201, "awaiting_confirmation"),
@@ -158,7 +159,7 @@ fn a_call_goes_on_when_the_leader_dies_between_two_steps() {
         let code = code_sent_to(trade, &caller).await;
         let (says, _) = call.plays(&[Some("4"), Some("1")]).await;
         assert_eq!(says, ["enter_code"]);
-        // The leader dies once more, and the answer to the code is lost twice.
+        // Kill the leader again, and repeat the step as if its response was lost twice.
         let leader = trade.country.leader("44").await;
         leader.process.kill();
         let agreed = call.brings(Some(&code)).await;
@@ -177,7 +178,7 @@ fn a_call_goes_on_when_the_leader_dies_between_two_steps() {
         assert_eq!(trade.balance("44", &account).await, MONEY - PRICE);
         books::check(trade).await;
         println!(
-            "{order}: frozen, thawed and confirmed by voice over two leaders that died, {} debited once",
+            "{order}: frozen, unfrozen and confirmed by IVR across two leader failures, {} debited once",
             yuan(PRICE)
         );
     });

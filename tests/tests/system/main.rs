@@ -1,10 +1,10 @@
 //! System tests: `mpss` processes on loopback sockets, driven through their public interfaces.
 //!
-//! `cargo test --workspace` neither builds nor runs this program. Select it by name:
+//! `cargo test --workspace` neither builds nor runs this test binary. Select it by name:
 //!
 //! ```text
-//! cargo test --workspace --test system                 # the gate's tests
-//! cargo test --workspace --test system -- --ignored    # the full tier's tests
+//! cargo test --workspace --test system                 # the default tier
+//! cargo test --workspace --test system -- --ignored    # the full tier
 //! ```
 
 #![allow(clippy::expect_used, reason = "a test")]

@@ -1,5 +1,5 @@
-//! The number plan through the interface: the real national table against another reading of it, numbers that are
-//! nobody's, plans that are broken, a newer plan, ported numbers.
+//! The number plan API: the national table against an independent parser, unassigned numbers, malformed plans, plan
+//! updates and ported numbers.
 
 use std::collections::BTreeMap;
 
@@ -15,10 +15,10 @@ const ASKED_AT_ONCE: usize = 16;
 
 async fn look_up(trade: Trade<'_>, msisdn: &str) -> Response {
     let ask = Request::get(format!("/v1/number-plan/{msisdn}"));
-    trade.ask("44", &ask).await.expect("answered")
+    trade.ask("44", &ask).await.expect("a response")
 }
 
-/// Looks many numbers up at once; each with what is wrong about its answer.
+/// Looks up `numbers` concurrently and returns the differences that `differs` reports.
 async fn all(
     trade: Trade<'_>,
     numbers: Vec<String>,
@@ -46,11 +46,11 @@ fn is_row(number: &str, row: &Row, answer: &Response) -> Option<String> {
     (!right).then(|| format!("must be {row:?}"))
 }
 
-/// A plan of these lines, under a number no earlier plan had.
+/// Installs a plan with these lines at `epoch`.
 async fn install(trade: Trade<'_>, key: &str, epoch: u64, lines: &[String]) -> Response {
     let text = format!("first_prefix,last_prefix,province,operator\n{}\n", lines.join("\n"));
     let request = Request::new("PUT", format!("/v1/number-plan?epoch={epoch}")).body("text/csv", text).with_key(key);
-    trade.ask("44", &request).await.expect("answered")
+    trade.ask("44", &request).await.expect("a response")
 }
 
 fn lines() -> Vec<String> {
@@ -63,12 +63,12 @@ async fn numbers_of_the_plan(trade: Trade<'_>, count: usize) {
     let rows = number_table::rows();
     let mut numbers: Vec<String> =
         (0..count).map(|_| number_table::number_in(&rows[seeded.index(rows.len())], &mut seeded)).collect();
-    // Both ends of some ranges: where an error by one would show.
+    // Range boundaries reveal off-by-one errors.
     for _ in 0..count / 20 {
         let row = seeded.pick(rows);
         numbers.extend([format!("{}0000", row.first), format!("{}9999", row.last)]);
     }
-    // One number of every province, whatever the seed.
+    // Every province is covered, for any seed.
     let by_province: BTreeMap<_, _> = rows.iter().map(|row| (&row.province, row)).collect();
     assert_eq!(by_province.len(), 31);
     numbers.extend(by_province.values().map(|row| number_table::number_in(row, &mut seeded)));
@@ -85,7 +85,7 @@ async fn numbers_of_the_plan(trade: Trade<'_>, count: usize) {
 async fn numbers_outside(trade: Trade<'_>) {
     let mut seeded = Seeded::new(6);
     let mut numbers: Vec<String> = (0..500).map(|_| number_table::unassigned(&mut seeded)).collect();
-    // Just beside ranges.
+    // Numbers adjacent to ranges.
     let beside = number_table::rows().windows(2).filter(|pair| pair[0].last + 1 < pair[1].first);
     numbers.extend(beside.take(200).map(|pair| format!("{}0000", pair[0].last + 1)));
     let wrong = all(trade, numbers, |_, answer| {
@@ -94,14 +94,14 @@ async fn numbers_outside(trade: Trade<'_>) {
     })
     .await;
     assert!(wrong.is_empty(), "{} differ:\n{}", wrong.len(), wrong.join("\n"));
-    // Nobody can open an account or buy with such a number, nor with another operator's.
+    // Neither an unassigned number nor another operator's can open an account.
     let foreign = number_table::rows().iter().find(|row| row.operator == "china-mobile").expect("there are");
     for (number, code) in [
         (number_table::unassigned(&mut seeded), "unknown_number"),
         (number_table::number_in(foreign, &mut seeded), "foreign_operator"),
     ] {
         let open = endpoints::open_account(&OpenAccountRequest::new(&number, "virtual", "482913"));
-        let answer = trade.ask("44", &open.with_key(format!("nobody-{number}"))).await.expect("answered");
+        let answer = trade.ask("44", &open.with_key(format!("nobody-{number}"))).await.expect("a response");
         assert_eq!((answer.status, answer.code()), (422, code), "{}", answer.body);
     }
 }
@@ -141,8 +141,7 @@ async fn broken_plans(trade: Trade<'_>) {
     assert_eq!(now.body["epoch"], epoch, "a refused plan changes nothing");
 }
 
-/// A newer plan moves a range to another province while the node runs: who was a subscriber of 44
-/// is not any more, and the other way round.
+/// Checks that a newer plan moves a range to another province without a restart.
 async fn newer_plan(trade: Trade<'_>) {
     let epoch = look_up(trade, "18912345678").await.body["epoch"].as_u64().expect("an epoch");
     let rows = number_table::rows();
@@ -156,7 +155,7 @@ async fn newer_plan(trade: Trade<'_>) {
     assert_eq!((answer.status, &answer.body["epoch"]), (200, &json!(epoch + 5)), "{}", answer.body);
     let now = look_up(trade, &number).await.body;
     assert_eq!((&now["home_province"], &now["epoch"]), (&json!("51"), &json!(epoch + 5)));
-    // Everything else is as it was.
+    // Other ranges are unchanged.
     let others = (0..200).map(|_| seeded.index(rows.len())).filter(|row| *row != moved);
     let numbers = others.map(|row| number_table::number_in(&rows[row], &mut Seeded::new(row as u64))).collect();
     let wrong =
@@ -168,14 +167,14 @@ async fn newer_plan(trade: Trade<'_>) {
     assert_eq!(look_up(trade, &number).await.body["home_province"], "44");
 }
 
-/// Carrying a number to another operator changes the operator and never the home.
+/// Checks that porting a number changes its operator but not its home province.
 async fn carried_number(trade: Trade<'_>) {
     let mut seeded = Seeded::new(8);
     let number = number_table::subscriber_of("44", &mut seeded);
     let sp = trade.admit_sp("44", "sp").await;
     let product = trade.publish("44", &Goods::new(&sp, "thing", "local", 100)).await;
     let account = trade.open_with("44", &number, 10_000).await;
-    assert!(trade.buy("44", "buy-before", &number, &product).await.expect("answered").is_success());
+    assert!(trade.buy("44", "buy-before", &number, &product).await.expect("a response").is_success());
 
     let port = async |key: &str, operator: &str| {
         let body = json!({ "msisdn": number, "operator": operator });
@@ -184,15 +183,15 @@ async fn carried_number(trade: Trade<'_>) {
     port("away", "china-unicom").await;
     let now = look_up(trade, &number).await.body;
     assert_eq!((&now["home_province"], &now["operator"]), (&json!("44"), &json!("china-unicom")));
-    let refused = trade.buy("44", "buy-away", &number, &product).await.expect("answered");
+    let refused = trade.buy("44", "buy-away", &number, &product).await.expect("a response");
     assert_eq!((refused.status, refused.code()), (422, "foreign_operator"), "{}", refused.body);
     assert_eq!(trade.balance("44", &account).await, 9_900);
 
     port("back", "china-telecom").await;
     assert_eq!(look_up(trade, &number).await.body["operator"], "china-telecom");
-    assert!(trade.buy("44", "buy-after", &number, &product).await.expect("answered").is_success());
+    assert!(trade.buy("44", "buy-after", &number, &product).await.expect("a response").is_success());
 
-    // Another operator's number that came to us is a subscriber of where it always belonged.
+    // A number ported in from another operator keeps its home province.
     let foreign =
         number_table::rows().iter().find(|row| row.province == "44" && row.operator == "china-mobile").expect("some");
     let came = number_table::number_in(foreign, &mut seeded);
@@ -201,7 +200,7 @@ async fn carried_number(trade: Trade<'_>) {
     let now = look_up(trade, &came).await.body;
     assert_eq!((&now["home_province"], &now["operator"]), (&json!("44"), &json!("china-telecom")));
     trade.open_with("44", &came, 10_000).await;
-    assert!(trade.buy("44", "buy-came", &came, &product).await.expect("answered").is_success());
+    assert!(trade.buy("44", "buy-came", &came, &product).await.expect("a response").is_success());
 }
 
 #[test]
@@ -211,26 +210,26 @@ fn sampled_numbers_resolve_as_the_table_says() {
 
 #[test]
 #[ignore = "full tier: 10 000 numbers"]
-fn ten_thousand_numbers_belong_where_the_table_says() {
+fn ten_thousand_numbers_resolve_as_the_table_says() {
     with_country(plan(&["44"], 1), async |trade| numbers_of_the_plan(trade, 10_000).await);
 }
 
 #[test]
-fn numbers_outside_the_plan_are_refused_by_name() {
+fn unassigned_numbers_are_refused() {
     with_country(plan(&["44"], 1), numbers_outside);
 }
 
 #[test]
-fn a_broken_plan_is_refused_with_its_line() {
+fn malformed_plan_error_names_the_line() {
     with_country(plan(&["44"], 1), broken_plans);
 }
 
 #[test]
-fn a_newer_plan_is_put_in_force_while_running() {
+fn newer_plan_takes_effect_without_restart() {
     with_country(plan(&["44"], 1), newer_plan);
 }
 
 #[test]
-fn a_carried_number_changes_operator_and_not_home() {
+fn ported_number_changes_operator_but_not_home() {
     with_country(plan(&["44"], 1), carried_number);
 }

@@ -1,4 +1,4 @@
-//! Overload: more than a node can do is answered early with "not now", and nothing of it is half done.
+//! Overload: excess requests are rejected early with a retryable error and have no effect.
 
 use mpss_api_types::{Client, Request};
 use mpss_tests::country::UNLIMITED_SUBSCRIBERS;
@@ -16,7 +16,7 @@ const RESPONSES_MIN: usize = 50;
 const BURSTS_MAX: usize = 200;
 
 #[test]
-fn too_much_is_refused_early_and_nothing_is_half_done() {
+fn excess_requests_are_shed_without_effect() {
     let plan =
         plan(&["44"], 3).set(UNLIMITED_SUBSCRIBERS).set(format!("door.requests_in_flight_max = {IN_FLIGHT_MAX}"));
     with_country(plan, async |trade| {
@@ -47,7 +47,7 @@ fn too_much_is_refused_early_and_nothing_is_half_done() {
                     }
                     429 | 503 => {
                         busy += 1;
-                        assert!(answer.header("retry-after").is_some(), "it does not say when: {}", answer.body);
+                        assert!(answer.header("retry-after").is_some(), "no Retry-After: {}", answer.body);
                         assert_eq!(answer.body["retryable"], true, "{}", answer.body);
                     }
                     // The leader changed. The reconciliation repeats the request to learn its outcome.
@@ -59,20 +59,20 @@ fn too_much_is_refused_early_and_nothing_is_half_done() {
                 }
             }
         }
-        eprintln!("{CALLERS} callers at once: {done} purchases done, {busy} told to come later");
-        // What was refused did not happen: the books hold what was acknowledged and nothing else.
+        eprintln!("{CALLERS} callers at once: {done} purchases done, {busy} rejected as busy");
+        // Rejected requests had no effect: the ledger contains only what was acknowledged.
         let findings = books::check(trade).await;
         assert_eq!(findings.orders, done + unknown);
-        // Whoever comes again with the same request id is served now.
+        // A retry with the same request id now succeeds.
         let ask = purchase(&format!("storm-{}-0", buyers[0]), &buyers[0], &product, None);
-        let answer = trade.ask("44", &ask).await.expect("answered");
+        let answer = trade.ask("44", &ask).await.expect("a response");
         assert!(answer.is_success(), "{}", answer.body);
         trade.record.note("44", &Kind::Purchase { sp_accepts: true }, &answer);
     });
 }
 
 #[test]
-fn one_subscriber_can_not_take_everybody_elses_turn() {
+fn rate_limit_applies_per_subscriber() {
     let plan = plan(&["44"], 1).set(format!("door.subscriber_requests_per_second = {REQUESTS_PER_SECOND}"));
     with_country(plan, async |trade| {
         let numbers = number_table::subscribers_of("44", 2, &mut Seeded::new(12));
@@ -89,7 +89,7 @@ fn one_subscriber_can_not_take_everybody_elses_turn() {
         for burst in 0.. {
             assert!(burst < BURSTS_MAX, "no request was rate limited");
             let requests = (0..CALLERS).map(async |turn| {
-                trade.client.send_once(&url, &ask(format!("greedy-{burst}-{turn}"), greedy)).await.expect("answered")
+                trade.client.send_once(&url, &ask(format!("greedy-{burst}-{turn}"), greedy)).await.expect("a response")
             });
             let answers = futures::future::join_all(requests).await;
             if let Some(limited) = answers.iter().find(|answer| answer.status == 429) {
@@ -98,7 +98,7 @@ fn one_subscriber_can_not_take_everybody_elses_turn() {
                 break;
             }
         }
-        let answer = trade.client.send_once(&url, &ask("modest".into(), modest)).await.expect("answered");
+        let answer = trade.client.send_once(&url, &ask("modest".into(), modest)).await.expect("a response");
         assert_eq!(answer.code(), "wrong_password", "{}", answer.body);
     });
 }

@@ -1,5 +1,5 @@
-//! Real processes under load while leaders and followers are killed: nothing acknowledged is lost,
-//! nothing is done twice, the books balance, clearing cancels out, every order comes to its end.
+//! Kills leaders and followers under load. No acknowledged request is lost or applied twice, the ledgers balance,
+//! clearing nets to zero, and every order becomes final.
 //!
 //! `MPSS_TEST_SEED` selects other random choices. Failover time is measured by `mpss-chaos`, not here.
 
@@ -19,7 +19,7 @@ const ORDERS_MIN: usize = 100;
 const WORKERS: usize = 12;
 const SUBSCRIBERS_PER_PROVINCE: usize = 12;
 const FIRST_BALANCE: i64 = 500_000;
-/// How often one worker acts, at most: the machine also runs all the nodes.
+/// Minimum interval between a worker's operations, since the same machine runs all nodes.
 const WORKER_PACE: Duration = Duration::from_millis(40);
 
 /// Product and buyers.
@@ -63,7 +63,7 @@ async fn set_up(trade: Trade<'_>, provinces: &'static [&'static str], seeded: &m
     market
 }
 
-/// One worker: does one thing after the other until told to stop.
+/// Runs random operations until `stop` is set.
 async fn work(
     trade: Trade<'_>,
     market: &Market,
@@ -80,7 +80,7 @@ async fn work(
         let key = format!("w{number}-{turn}");
         let home = *seeded.pick(market.provinces);
         let buyer = seeded.pick(&market.subscribers[home]).clone();
-        // Outcomes that stay unknown are in the record and are asked for at the end.
+        // Unknown outcomes are recorded and resolved at the end.
         let _ = match seeded.below(20) {
             0..8 => trade.buy(home, &key, &buyer, &market.local[home]).await.map(drop),
             8..11 => {
@@ -133,7 +133,7 @@ async fn work(
     }
 }
 
-/// An order somebody bought and that was not given back yet, as far as is known.
+/// Returns the province, id and amount of a random paid order.
 fn some_order(trade: Trade<'_>, seeded: &mut Seeded) -> Option<(String, String, i64)> {
     let rows = trade.record.rows();
     let orders: Vec<_> = rows.orders.iter().filter(|(_, order)| order.paid && order.sp_accepts).collect();
@@ -172,10 +172,10 @@ async fn kill(trade: Trade<'_>, market: &Market, kills: usize, mut seeded: Seede
     }
 }
 
-/// Waits until the workers have done some more.
+/// Waits until the workers have completed `more` operations.
 async fn actions(done: &AtomicU64, more: u64) {
     let from = done.load(Ordering::Relaxed);
-    patience::until("the workers go on", TIMEOUT, async || {
+    patience::until("the workers make progress", TIMEOUT, async || {
         let is = done.load(Ordering::Relaxed) - from;
         if is >= more { Ok(()) } else { Err(format!("{is} of {more} actions")) }
     })
@@ -206,7 +206,7 @@ async fn kill_under_load(trade: Trade<'_>, provinces: &'static [&'static str], k
     let begun = Instant::now();
     tokio::join!(working, killing);
     let (actions, took) = (done.load(Ordering::Relaxed), begun.elapsed());
-    eprintln!("{kills} kills, {actions} actions, {} tries in {took:?}", country.client().attempts().count());
+    eprintln!("{kills} kills, {actions} actions, {} attempts in {took:?}", country.client().attempts().count());
 
     country.all_ready().await;
     let findings = books::check(trade).await;

@@ -1,5 +1,5 @@
-//! Concurrency: requests that race each other at all nodes of a province at once overrun neither a price, nor a daily
-//! limit, nor a balance, nor the count of wrong passwords.
+//! Concurrent requests at all nodes of a province never exceed an order's price, a daily limit, a balance or the limit
+//! on wrong passwords.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,8 +21,8 @@ fn two_provinces() -> Plan {
     plan(&["44", "51"], 1).replicas("44", 3).set(UNLIMITED_SUBSCRIBERS)
 }
 
-/// Sends every request once, over [`CONNECTIONS`] connections that go to all nodes of the province,
-/// and gives back every answer in the order of the requests.
+/// Sends the requests over [`CONNECTIONS`] connections spread across the province's nodes, and returns the responses in
+/// request order.
 async fn race(trade: Trade<'_>, province: &str, asks: Vec<Request>) -> Vec<Response> {
     let urls = trade.country.urls(province);
     let lanes = CONNECTIONS.min(asks.len());
@@ -35,7 +35,7 @@ async fn race(trade: Trade<'_>, province: &str, asks: Vec<Request>) -> Vec<Respo
         async move {
             let mut answers = Vec::new();
             for (place, ask) in mine {
-                let answer = client.send_within(&urls, &ask, TIMEOUT).await.expect("answered");
+                let answer = client.send_within(&urls, &ask, TIMEOUT).await.expect("a response");
                 answers.push((place, answer));
             }
             answers
@@ -46,7 +46,7 @@ async fn race(trade: Trade<'_>, province: &str, asks: Vec<Request>) -> Vec<Respo
     answers.into_iter().map(|(_, answer)| answer).collect()
 }
 
-/// How many were done, and how many were refused by which name.
+/// Returns the number of successes, and the number of refusals by code.
 fn tally(answers: &[Response]) -> (usize, BTreeMap<String, usize>) {
     let mut refused = BTreeMap::new();
     for answer in answers.iter().filter(|answer| !answer.is_success()) {
@@ -59,7 +59,7 @@ fn refusals(rows: &[(&str, usize)]) -> BTreeMap<String, usize> {
     rows.iter().map(|(code, count)| ((*code).to_owned(), *count)).collect()
 }
 
-/// A product of 44 and a buyer of `home` with `fen`.
+/// Creates a product in 44 and a buyer in `home` with a balance of `fen`.
 async fn shop(
     trade: Trade<'_>,
     name: &str,
@@ -74,7 +74,7 @@ async fn shop(
     (product, buyer, account)
 }
 
-/// One order of `price`, and a thousand refunds that all together ask for more than it.
+/// Races a thousand refunds whose sum exceeds the order's price.
 async fn refunds(trade: Trade<'_>, scope: &str, home: &str, location: &str) {
     const PRICE: i64 = 50_000;
     let (product, buyer, account) = shop(trade, &format!("refunds-{scope}"), scope, PRICE, (home, PRICE)).await;
@@ -82,7 +82,7 @@ async fn refunds(trade: Trade<'_>, scope: &str, home: &str, location: &str) {
     let order = trade
         .run("44", Errand { ask, kind: Kind::Purchase { sp_accepts: true } })
         .await
-        .expect("answered")
+        .expect("a response")
         .expect_text("order_id");
     let settled = async |what: &str, settled: &dyn Fn(&serde_json::Value) -> bool| {
         patience::until(what, TIMEOUT, async || {
@@ -109,40 +109,40 @@ async fn refunds(trade: Trade<'_>, scope: &str, home: &str, location: &str) {
             assert_eq!(answer.code(), "refund_exceeds_paid", "{}", answer.body);
         }
     }
-    assert!(accepted <= PRICE, "{accepted} fen were given back for {PRICE}");
-    // What is left is smaller than anything that was refused; now it is asked for exactly.
+    assert!(accepted <= PRICE, "{accepted} fen were refunded of {PRICE}");
+    // The remainder is smaller than every refused amount. Refund exactly that.
     if accepted < PRICE {
-        assert!(PRICE - accepted < 150, "{} fen could still have been given back", PRICE - accepted);
-        let rest = trade.refund("44", &format!("rest-{scope}"), &order, PRICE - accepted).await.expect("answered");
+        assert!(PRICE - accepted < 150, "{} fen could still have been refunded", PRICE - accepted);
+        let rest = trade.refund("44", &format!("rest-{scope}"), &order, PRICE - accepted).await.expect("a response");
         assert!(rest.is_success(), "{}", rest.body);
     }
-    let one_fen = trade.refund("44", &format!("one-fen-{scope}"), &order, 1).await.expect("answered");
+    let one_fen = trade.refund("44", &format!("one-fen-{scope}"), &order, 1).await.expect("a response");
     assert!(matches!(one_fen.code(), "refund_exceeds_paid" | "wrong_order_status"), "{}", one_fen.body);
-    let order = settled("all is given back", &|order| order["status"] == "refunded").await;
+    let order = settled("the order is fully refunded", &|order| order["status"] == "refunded").await;
     assert_eq!(order["refunded"], yuan(PRICE));
     assert_eq!(trade.balance(home, &account).await, PRICE);
     let (done, refused) = tally(&answers);
-    eprintln!("{scope}: {done} of {REQUESTS} refunds taken, refused {refused:?}, together exactly {}", yuan(PRICE));
+    eprintln!("{scope}: {done} of {REQUESTS} refunds accepted, refused {refused:?}, together exactly {}", yuan(PRICE));
     books::check(trade).await;
 }
 
 #[test]
-fn a_thousand_refunds_give_back_the_price_and_no_fen_more() {
+fn concurrent_refunds_never_exceed_the_price() {
     with_country(one_province(), async |trade| refunds(trade, "local", "44", "44").await);
 }
 
 #[test]
-fn a_thousand_refunds_of_a_visitors_order_give_back_the_price_and_no_fen_more() {
+fn concurrent_roaming_refunds_never_exceed_the_price() {
     with_country(two_provinces(), async |trade| refunds(trade, "roaming", "51", "44").await);
 }
 
-/// A thousand purchases of 1.00 by one buyer.
+/// Races a thousand purchases of 1.00 yuan by one buyer.
 async fn purchases(trade: Trade<'_>, name: &str, fen: i64, daily: i64, (fits, code): (usize, &str)) {
     const PRICE: i64 = 100;
     let (product, _, _) = shop(trade, name, "local", PRICE, ("44", 0)).await;
     let buyer = number_table::subscriber_of("44", &mut Seeded::new(2).fork(name));
     let account = trade.open("44", &buyer, Some((PRICE, daily))).await;
-    trade.top_up("44", &buyer, &format!("money-{name}"), fen).await.expect("answered");
+    trade.top_up("44", &buyer, &format!("money-{name}"), fen).await.expect("a response");
 
     let asks = (0..REQUESTS).map(|number| purchase(&format!("{name}-{number}"), &buyer, &product, None)).collect();
     let answers = race(trade, "44", asks).await;
@@ -159,21 +159,21 @@ async fn purchases(trade: Trade<'_>, name: &str, fen: i64, daily: i64, (fits, co
 }
 
 #[test]
-fn a_thousand_purchases_use_a_daily_limit_up_exactly() {
+fn concurrent_purchases_exhaust_daily_limit_exactly() {
     with_country(one_province(), async |trade| {
         purchases(trade, "daily-limit", 200_000, 40_000, (400, "daily_limit_exceeded")).await
     });
 }
 
 #[test]
-fn a_thousand_purchases_use_a_balance_up_exactly() {
+fn concurrent_purchases_exhaust_balance_exactly() {
     with_country(one_province(), async |trade| {
         purchases(trade, "balance", 30_000, 400_000, (300, "insufficient_funds")).await
     });
 }
 
 #[test]
-fn one_request_id_sent_from_everywhere_has_one_effect() {
+fn concurrent_duplicates_have_one_effect() {
     with_country(one_province(), async |trade| {
         const KEYS: usize = 40;
         const TIMES: usize = 25;
@@ -187,18 +187,18 @@ fn one_request_id_sent_from_everywhere_has_one_effect() {
             let same: Vec<_> = answers.iter().skip(key).step_by(KEYS).collect();
             assert_eq!(same.len(), TIMES);
             let first: Vec<_> = same.iter().filter(|answer| !answer.replayed).collect();
-            assert!(first.len() <= 1, "same-{key}: {} first answers", first.len());
+            assert!(first.len() <= 1, "same-{key}: {} non-replayed responses", first.len());
             let told: BTreeSet<_> = same.iter().map(|answer| (answer.status, answer.expect_text("order_id"))).collect();
-            assert_eq!(told.len(), 1, "same-{key} was answered in more than one way: {told:?}");
+            assert_eq!(told.len(), 1, "same-{key} got different responses: {told:?}");
             assert_eq!(same[0].status, 201, "{}", same[0].body);
         }
         let spent = 100 * i64::try_from(KEYS).expect("small");
         assert_eq!(trade.balance("44", &account).await, 100_000 - spent);
 
-        // The same id with other content, at every node: refused, and nothing moves.
+        // Every node refuses the same id with different content.
         let other = purchase("same-0", &buyer, &product, Some("51"));
         for url in trade.country.urls("44") {
-            let answer = trade.client.send_within(&[url], &other, TIMEOUT).await.expect("answered");
+            let answer = trade.client.send_within(&[url], &other, TIMEOUT).await.expect("a response");
             assert_eq!((answer.status, answer.code()), (422, "duplicate_request"), "{}", answer.body);
         }
         assert_eq!(trade.balance("44", &account).await, 100_000 - spent);
@@ -207,23 +207,23 @@ fn one_request_id_sent_from_everywhere_has_one_effect() {
 }
 
 #[test]
-fn guessing_in_parallel_at_many_nodes_is_not_faster() {
+fn parallel_password_guesses_share_one_limit() {
     with_country(two_provinces(), async |trade| {
         const GUESSES: usize = 100;
         const EARLY: usize = 2;
         const LEFT: usize = 5 - EARLY;
         let (product, buyer, account) = shop(trade, "guesses", "local", 100, ("44", 100_000)).await;
-        // Five in a day are five: a right password in between does not start the count anew.
+        // The limit is five per day. A correct password in between does not reset the count.
         let guess = |key: String, password: &str| {
             purchase(&key, &buyer, &product, None).with_field("payment_password", password)
         };
         for number in 0..EARLY {
-            let answer = trade.ask("44", &guess(format!("early-{number}"), "000000")).await.expect("answered");
+            let answer = trade.ask("44", &guess(format!("early-{number}"), "000000")).await.expect("a response");
             assert_eq!(answer.code(), "wrong_password");
         }
-        assert!(trade.buy("44", "right-in-time", &buyer, &product).await.expect("answered").is_success());
+        assert!(trade.buy("44", "right-in-time", &buyer, &product).await.expect("a response").is_success());
 
-        // Half of the guesses are purchases, half ask to unfreeze; one subscriber, one count.
+        // Half of the guesses are purchases and half are unfreeze requests. Both count against the same limit.
         let asks = (0..GUESSES).map(|number| {
             let password = format!("{:06}", 100_000 + number);
             assert_ne!(password, PASSWORD);
@@ -237,14 +237,14 @@ fn guessing_in_parallel_at_many_nodes_is_not_faster() {
         assert_eq!(
             tally(&answers),
             (0, refusals(&[("wrong_password", LEFT), ("password_locked", GUESSES - LEFT)])),
-            "exactly five guesses of the day are answered"
+            "exactly five guesses of the day are checked"
         );
-        // Asked again, each guess gets its first answer and is not counted anew.
-        let again = trade.ask("44", &guess("guess-0".into(), "100000")).await.expect("answered");
+        // A repeated guess gets its original response and is not counted again.
+        let again = trade.ask("44", &guess("guess-0".into(), "100000")).await.expect("a response");
         assert_eq!((again.code(), again.replayed), (answers[0].code(), true));
-        // The right password is refused as well while the lock holds, here and from another province.
+        // While locked, the correct password is refused too, also from another province.
         for (number, province) in ["44", "44", "44", "51"].into_iter().enumerate() {
-            let answer = trade.buy(province, &format!("right-{number}"), &buyer, &product).await.expect("answered");
+            let answer = trade.buy(province, &format!("right-{number}"), &buyer, &product).await.expect("a response");
             assert_eq!(answer.code(), "password_locked", "{}", answer.body);
         }
         assert_eq!(trade.balance("44", &account).await, 100_000 - 100);

@@ -1,5 +1,5 @@
-//! Restart and recovery: all nodes at once by SIGKILL, one after the other by SIGTERM, one with a damaged disk, one
-//! replaced for good.
+//! Restart and recovery: SIGKILL of all nodes, a rolling restart by SIGTERM, a suspended leader, and replacement of a
+//! node with a corrupt log.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -16,15 +16,15 @@ use serde_json::json;
 
 /// Shortest time between two purchases of a buyer.
 const PACE: Duration = Duration::from_millis(10);
-/// What a damaged or otherwise unusable folder ends with, as `mpss --help` says.
+/// Exit code for a corrupt or unusable data directory; see `mpss --help`.
 const COULD_NOT_START: i32 = 3;
 
-/// A product's title that stands in the log as it is written here.
+/// Returns a product title that appears verbatim in the Raft log.
 fn title(name: &str) -> String {
     format!("title-of-{name}")
 }
 
-/// Buys until told to stop, each buyer on its own, retrying as long as it takes.
+/// Buys concurrently for all buyers, with retries, until `stop` is set.
 async fn buy_on(trade: Trade<'_>, shop: &Shop, name: &str, stop: &AtomicBool) {
     let buying = shop.buyers.iter().map(|buyer| async move {
         let mut pace = patience::pace(PACE);
@@ -32,7 +32,7 @@ async fn buy_on(trade: Trade<'_>, shop: &Shop, name: &str, stop: &AtomicBool) {
             if stop.load(Ordering::Relaxed) {
                 return;
             }
-            // An unknown outcome is in the record and asked for at the end.
+            // Unknown outcomes are recorded and resolved at the end.
             let _ = trade.buy("44", &format!("{name}-{buyer}-{turn}"), buyer, &shop.product).await;
             pace.tick().await;
         }
@@ -41,7 +41,7 @@ async fn buy_on(trade: Trade<'_>, shop: &Shop, name: &str, stop: &AtomicBool) {
 }
 
 #[test]
-fn a_province_that_loses_power_keeps_everything_acknowledged() {
+fn killing_all_nodes_loses_nothing_acknowledged() {
     with_country(plan(&["44"], 3), async |trade| {
         let country = trade.country;
         let shop = open_shop(trade, "power", &title("power")).await;
@@ -68,7 +68,7 @@ fn a_province_that_loses_power_keeps_everything_acknowledged() {
 }
 
 #[test]
-fn a_rolling_restart_fails_no_request() {
+fn rolling_restart_fails_no_request() {
     with_country(plan(&["44"], 3), async |trade| {
         let country = trade.country;
         let shop = open_shop(trade, "rolling", &title("rolling")).await;
@@ -95,7 +95,7 @@ fn a_rolling_restart_fails_no_request() {
 }
 
 #[test]
-fn a_leader_that_stood_still_tells_nothing_old_when_it_goes_on() {
+fn resumed_leader_serves_no_stale_read() {
     with_country(plan(&["44"], 3), async |trade| {
         let country = trade.country;
         let shop = open_shop(trade, "frozen", &title("frozen")).await;
@@ -110,13 +110,12 @@ fn a_leader_that_stood_still_tells_nothing_old_when_it_goes_on() {
             let others: Vec<_> = country.urls("44").into_iter().filter(|other| *other != url).collect();
             for turn in 0..5 {
                 let ask = purchase(&format!("frozen-{round}-{turn}"), buyer, &shop.product, None);
-                let answer = country.client().send_within(&others, &ask, TIMEOUT).await.expect("answered");
+                let answer = country.client().send_within(&others, &ask, TIMEOUT).await.expect("a response");
                 assert!(answer.is_success(), "{}", answer.body);
                 trade.record.note("44", &Kind::Purchase { sp_accepts: true }, &answer);
             }
             frozen.process.thaw();
-            // The very first thing it is asked afterwards. It may say that it does not know now; it
-            // must not say what is no longer true.
+            // Its first read after resuming may fail, but must not be stale.
             match country.client().send_once(&url, &question).await {
                 Ok(answer) if answer.is_success() => {
                     assert_eq!(answer.expect_fen("balance"), before - 500, "round {round}: an old balance");
@@ -130,15 +129,15 @@ fn a_leader_that_stood_still_tells_nothing_old_when_it_goes_on() {
     });
 }
 
-/// Every file below a folder.
+/// Collects all files below a directory.
 fn files(folder: &Path, found: &mut Vec<PathBuf>) {
-    for entry in std::fs::read_dir(folder).expect("a readable folder") {
+    for entry in std::fs::read_dir(folder).expect("a readable directory") {
         let path = entry.expect("an entry").path();
         if path.is_dir() { files(&path, found) } else { found.push(path) }
     }
 }
 
-/// Turns one bit of the log record that holds `text`; the file's name and the place.
+/// Flips one bit of the log record that contains `text`, and returns the file name and the offset.
 fn damage(data_dir: &Path, text: &str) -> (String, usize) {
     let mut found = Vec::new();
     files(data_dir, &mut found);
@@ -159,11 +158,11 @@ async fn stop(node: &Node) {
 }
 
 #[test]
-fn a_damaged_log_is_named_and_never_used_and_its_replica_is_replaced() {
+fn corrupt_log_is_reported_and_replica_is_replaced() {
     with_country(plan(&["44"], 3), async |trade| {
         let country = trade.country;
         let shop = open_shop(trade, "damage", &title("damage")).await;
-        trade.buy("44", "before", &shop.buyers[0], &shop.product).await.expect("answered");
+        trade.buy("44", "before", &shop.buyers[0], &shop.product).await.expect("a response");
 
         let broken = country.follower("44").await;
         stop(&broken).await;
@@ -175,16 +174,16 @@ fn a_damaged_log_is_named_and_never_used_and_its_replica_is_replaced() {
         let line =
             log.lines().rev().find(|line| line.contains(&file)).unwrap_or_else(|| panic!("{file} is not named\n{log}"));
         let named: Vec<usize> = line.split(|c: char| !c.is_ascii_digit()).filter_map(|n| n.parse().ok()).collect();
-        // The record begins somewhat before its text.
+        // The record starts shortly before its text.
         assert!(named.iter().any(|offset| *offset <= place && place - offset < 4_096), "{place} is not in {line:?}");
 
         replace(trade, &broken).await;
-        trade.buy("44", "after", &shop.buyers[0], &shop.product).await.expect("answered");
+        trade.buy("44", "after", &shop.buyers[0], &shop.product).await.expect("a response");
         books::check(trade).await;
     });
 }
 
-/// Takes a replica out for good and puts another in its place, under a number of its own.
+/// Removes a replica permanently and adds one with a new node number.
 async fn replace(trade: Trade<'_>, gone: &Arc<Node>) {
     let country = trade.country;
     let number = country.nodes_of("44").iter().map(|node| node.number).max().expect("nodes") + 1;
@@ -199,7 +198,7 @@ async fn replace(trade: Trade<'_>, gone: &Arc<Node>) {
     let change = json!({ "change": "change_voters", "voters": voters });
     trade.must("44", &Request::post("/v1/cluster/members", change).with_key(format!("voters-{number}"))).await;
     country.ready(&newcomer).await;
-    // It holds everything the others hold and can carry the province with one of them.
+    // The new replica has the same state as the others.
     let ledgers = Ledgers::settled(country, TIMEOUT).await;
     assert_eq!((ledgers.violations(), ledgers.replicas), (Vec::new(), 4), "three replicas and the national node");
 }

@@ -1,7 +1,7 @@
-//! A visitor orders on a page of the province visited, without the payment password, is asked by text at home, and confirms by
-//! text: the order is taken in 44 and debited in 51 (product §5, 6.3.1 step 1 and 6.3.3).
+//! A roaming subscriber orders on the web without a payment password and confirms by SMS. The order is placed in 44 and
+//! debited in 51 (product §5, 6.3.1 step 1 and 6.3.3).
 
-#![allow(clippy::print_stdout, reason = "the orders are what is to be shown")]
+#![allow(clippy::print_stdout, reason = "the test prints a summary")]
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 const PRICE: i64 = 1_250;
 const MONEY: i64 = 10_000;
 
-/// The order of a visitor who gives no password.
+/// Returns a roaming order without a password.
 fn on_the_web(key: &str, visitor: &str, product: &str) -> Errand {
     let body = json!({
         "msisdn": visitor, "product_id": product, "quantity": 1, "account_kind": "virtual", "confirm_by_sms": true,
@@ -25,7 +25,7 @@ fn on_the_web(key: &str, visitor: &str, product: &str) -> Errand {
     Errand { ask: Request::post("/v1/orders", body).with_key(key), kind: Kind::Purchase { sp_accepts: true } }
 }
 
-/// What the visitor's handset sends, brought by the SMS centre of the home province.
+/// Delivers an inbound SMS as the home province's SMSC would.
 async fn sends(trade: Trade<'_>, key: &str, from: &str, text: &str) -> Response {
     let body = json!({ "from": from, "text": text });
     let ask = Request::post("/v1/sms/words", body.clone()).with_key(key);
@@ -42,9 +42,9 @@ async fn sends(trade: Trade<'_>, key: &str, from: &str, text: &str) -> Response 
     trade.must("51", &ask.header("mpss-signature", signature)).await
 }
 
-/// The code of the newest text that asks the visitor, once there is one that is not `before`.
+/// Waits for a confirmation request SMS with a code other than `before`, and returns the code.
 async fn code_sent_to(trade: Trade<'_>, msisdn: &str, before: Option<&str>) -> String {
-    patience::until("the visitor is asked by text", TIMEOUT, async || {
+    patience::until("the confirmation SMS arrives", TIMEOUT, async || {
         let inbox = trade.country.texts_of(msisdn).await;
         let texts = inbox["texts"].as_array().cloned().unwrap_or_default();
         let asked = texts.iter().rev().filter_map(|text| code_in(text["text"].as_str()?));
@@ -53,7 +53,7 @@ async fn code_sent_to(trade: Trade<'_>, msisdn: &str, before: Option<&str>) -> S
     .await
 }
 
-/// The six digits behind the Y of a text that asks.
+/// Extracts the six-digit code from a confirmation request SMS.
 fn code_in(text: &str) -> Option<String> {
     let (_, behind) = text.split_once("请回复Y")?;
     let digits: String = behind.chars().take(6).collect();
@@ -76,7 +76,7 @@ fn ordered_on_the_web_in_44_confirmed_by_sms_debited_in_51() {
         let visitor = number_table::subscriber_of("51", &mut Seeded::new(5).fork("roaming by sms"));
         let account = trade.open_with("51", &visitor, MONEY).await;
 
-        let taken = trade.run("44", on_the_web("order", &visitor, &product)).await.expect("answered");
+        let taken = trade.run("44", on_the_web("order", &visitor, &product)).await.expect("a response");
         assert_eq!(
             (taken.status, taken.expect_text("status").as_str()),
             (201, "awaiting_confirmation"),
@@ -85,9 +85,9 @@ fn ordered_on_the_web_in_44_confirmed_by_sms_debited_in_51() {
         );
         let order = taken.expect_text("order_id");
         let code = code_sent_to(trade, &visitor, None).await;
-        assert_eq!(trade.balance("51", &account).await, MONEY, "nothing moves before the visitor's word");
+        assert_eq!(trade.balance("51", &account).await, MONEY, "no debit before the confirmation");
 
-        // A word that is not the code, a bare yes, and then the right one, which the centre brings three times.
+        // A bare yes has no effect. Then the SMSC delivers the correct reply three times.
         sends(trade, "bare", &visitor, "Y").await;
         until_order(trade, &order, "awaiting_confirmation").await;
         for again in 0..3 {
@@ -113,8 +113,8 @@ fn ordered_on_the_web_in_44_confirmed_by_sms_debited_in_51() {
         assert_eq!(due(&home, "due_to:44", "credit"), Some(json!(yuan(PRICE))), "{home}");
         assert_eq!(due(&serving, "due_from:51", "debit"), Some(json!(yuan(PRICE))), "{serving}");
 
-        // And no.
-        let taken = trade.run("44", on_the_web("another", &visitor, &product)).await.expect("answered");
+        // The subscriber declines a second order.
+        let taken = trade.run("44", on_the_web("another", &visitor, &product)).await.expect("a response");
         let refused = taken.expect_text("order_id");
         let other = code_sent_to(trade, &visitor, Some(&code)).await;
         sends(trade, "no", &visitor, &format!("N{other}")).await;
@@ -125,8 +125,8 @@ fn ordered_on_the_web_in_44_confirmed_by_sms_debited_in_51() {
             if texts.contains("支付12.50元成功") { Ok(texts) } else { Err(texts) }
         })
         .await;
-        assert_eq!(texts.matches("支付12.50元成功").count(), 1, "the debit is told once: {texts}");
+        assert_eq!(texts.matches("支付12.50元成功").count(), 1, "the debit is reported once: {texts}");
         books::check(trade).await;
-        println!("{order}: taken in 44, confirmed by text, {} debited in 51; {refused}: declined by text", yuan(PRICE));
+        println!("{order}: placed in 44, confirmed by SMS, {} debited in 51; {refused}: declined by SMS", yuan(PRICE));
     });
 }

@@ -1,10 +1,9 @@
-//! A payment password that is typed in a province visited is nowhere to be found there in the clear, nor between the
-//! provinces: not on disk, not in what the node writes about itself at its most talkative, not on the wire.
+//! A roaming subscriber's payment password never appears in plaintext in the serving province or between provinces: not
+//! on disk, not in trace-level logs, and not on the wire.
 //!
-//! Six digits are soon found by chance among timestamps and identities, so what counts as found is told exactly: see
-//! [`Form`].
+//! Six digits can occur by chance in timestamps and ids, so [`Form`] defines exactly what counts as a match.
 
-#![allow(clippy::print_stdout, reason = "what was searched is what is to be shown")]
+#![allow(clippy::print_stdout, reason = "the test prints what it searched")]
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -20,9 +19,9 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 
-/// None of them is tried first by whoever guesses, and no two are near each other.
+/// Passwords that are neither trivial nor similar to each other.
 const PASSWORDS: [&str; 8] = ["838291", "190573", "746028", "502917", "369184", "617405", "284736", "951062"];
-/// As much alike, and typed nowhere: what is found of these is found by chance.
+/// Similar passwords that are never sent. They show the rate of chance matches.
 const NEVER_TYPED: [&str; 8] = ["838219", "190537", "746082", "502971", "369148", "617450", "284763", "951026"];
 const PRICE: i64 = 1_250;
 const MONEY: i64 = 100_000;
@@ -30,15 +29,15 @@ const MONEY: i64 = 100_000;
 /// Encoding of digits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Form {
-    /// As text of its own: no letter or digit at either side, and no fraction of a second.
+    /// ASCII, not adjacent to a letter or digit, and not a fraction of a second.
     Ascii,
     Utf16Le,
     Utf16Be,
-    /// As text whose letters are escaped: `\u0038…`.
+    /// JSON escapes: `\u0038…`.
     JsonEscaped,
-    /// Two digits a byte. Three bytes are found by chance in a few megabytes.
+    /// Two digits per byte. Three bytes match by chance in a few megabytes.
     Bcd,
-    /// As numbers 0 to 9, a byte each.
+    /// One byte from 0 to 9 per digit.
     Digits,
 }
 
@@ -57,10 +56,10 @@ impl Form {
         }
     }
 
-    /// Position of `digits` in `text`.
+    /// Returns the position of `digits` in `text`.
     fn find(self, text: &[u8], digits: &str) -> Option<usize> {
         let wanted = self.bytes(digits);
-        // Occurrences that lie over each other would be missed: digits that do so are no password here.
+        // Overlapping occurrences would be missed, but none of the passwords can overlap itself.
         let mut places = memchr::memmem::find_iter(text, &wanted).filter(|at| {
             let before = at.checked_sub(1).map(|before| text[before]);
             let after = text.get(at + wanted.len());
@@ -72,12 +71,12 @@ impl Form {
     }
 }
 
-/// The `passwords` that occur in `text`.
+/// Returns the `passwords` that occur in `text`.
 fn found<'a>(text: &[u8], passwords: &[&'a str], form: Form) -> Vec<&'a str> {
     passwords.iter().copied().filter(|digits| form.find(text, digits).is_some()).collect()
 }
 
-/// Fails when any password stands in `text`. Of two digits a byte half of them have to: a leak has all.
+/// Asserts that no password occurs in `text`. In BCD up to half may match by chance; a leak would match all.
 fn holds_none(what: &str, text: &[u8]) {
     for form in Form::ALL {
         let typed = found(text, &PASSWORDS, form);
@@ -92,10 +91,10 @@ fn holds_none(what: &str, text: &[u8]) {
     println!("{what}: {} bytes, none of {} passwords in {} forms", text.len(), PASSWORDS.len(), Form::ALL.len());
 }
 
-/// Everything that went over the wire between two provinces, both ways.
+/// All bytes exchanged between provinces, in both directions.
 type Wire = Arc<Mutex<Vec<u8>>>;
 
-/// A door at which everything that passes is recorded.
+/// Starts a proxy that records all traffic, and returns its address.
 async fn recording_door(leads_to: SocketAddr, wire: Wire) -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = listener.local_addr().expect("bound");
@@ -123,12 +122,12 @@ async fn pass(mut from: tokio::net::tcp::OwnedReadHalf, mut to: tokio::net::tcp:
     let _ = to.shutdown().await;
 }
 
-/// Every byte below a folder.
+/// Returns the concatenated contents of all files below a directory.
 fn all_below(folder: &Path) -> Vec<u8> {
     let mut bytes = Vec::new();
     let mut folders = vec![folder.to_owned()];
     while let Some(folder) = folders.pop() {
-        for entry in std::fs::read_dir(&folder).expect("a folder").flatten() {
+        for entry in std::fs::read_dir(&folder).expect("a directory").flatten() {
             let path = entry.path();
             if path.is_dir() { folders.push(path) } else { bytes.extend(std::fs::read(path).expect("a file")) }
         }
@@ -146,7 +145,7 @@ fn order_of(key: &str, msisdn: &str, product: &str, password: &str, more: &Value
     Request::post("/v1/orders", body).with_key(key)
 }
 
-/// Opens an account with a password of its own and puts money in.
+/// Opens and funds an account with the given password.
 async fn open(trade: Trade<'_>, msisdn: &str, password: &str) {
     let open = endpoints::open_account(&OpenAccountRequest::new(msisdn, "virtual", password));
     let account = trade.must("51", &open.with_key(format!("open-{msisdn}"))).await.expect_text("account_id");
@@ -154,7 +153,7 @@ async fn open(trade: Trade<'_>, msisdn: &str, password: &str) {
 }
 
 async fn bought(trade: Trade<'_>, serving: &str, ask: Request) -> Response {
-    let answer = patience::until("the order is taken", TIMEOUT, async || {
+    let answer = patience::until("the order is accepted", TIMEOUT, async || {
         let answer = trade.run(serving, Errand { ask: ask.clone(), kind: Kind::Purchase { sp_accepts: true } }).await?;
         // On a busy machine the request for the home province's key can time out.
         if answer.code() == "seal_key_unavailable" { Err(answer.body.to_string()) } else { Ok(answer) }
@@ -185,7 +184,7 @@ async fn country(directory: &Path, wire: &Wire) -> Country {
 }
 
 #[test]
-fn a_password_typed_in_another_province_is_nowhere_in_the_clear() {
+fn roaming_password_never_appears_in_plaintext() {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("a runtime");
     runtime.block_on(async {
         let (directory, wire) = (TestDir::create(), Wire::default());
@@ -193,11 +192,11 @@ fn a_password_typed_in_another_province_is_nowhere_in_the_clear() {
         let record = Record::default();
         let trade = Trade::new(&country, &record);
         prepare(trade).await;
-        let sp = trade.admit_sp("44", "sealed").await;
+        let sp = trade.admit_sp("44", "encrypted").await;
         let product = trade.publish("44", &Goods::new(&sp, "for visitors", "roaming", PRICE)).await;
-        let national_sp = trade.admit_sp(NATIONAL, "sealed").await;
+        let national_sp = trade.admit_sp(NATIONAL, "encrypted").await;
         let for_all = trade.publish(NATIONAL, &Goods::new(&national_sp, "for all", "national", PRICE)).await;
-        let mut seeded = Seeded::new(11).fork("sealed");
+        let mut seeded = Seeded::new(11).fork("encrypted");
         let mut visitors = Vec::new();
         for (number, password) in PASSWORDS.iter().enumerate() {
             let msisdn = number_table::subscriber_of("51", &mut seeded);
@@ -213,31 +212,31 @@ fn a_password_typed_in_another_province_is_nowhere_in_the_clear() {
             bought(trade, NATIONAL, order_of(&format!("national-{number}"), &msisdn, &for_all, password, &here)).await;
             visitors.push(msisdn);
         }
-        // A wrong password is a password too: the home province says so, having opened it.
+        // A wrong password must not leak either. The home province decrypts and refuses it.
         let wrong = order_of("wrong", &visitors[0], &product, PASSWORDS[1], &json!({ "location": "44" }));
         let answer = trade.run("44", Errand { ask: wrong, kind: Kind::Purchase { sp_accepts: true } }).await;
-        assert_eq!(answer.expect("answered").code(), "wrong_password");
+        assert_eq!(answer.expect("a response").code(), "wrong_password");
 
         let written = wire.lock().expect("whole").clone();
         let sealed = written.windows(15).filter(|window| *window == b"sealed_password").count();
-        assert!(sealed > 2 * PASSWORDS.len(), "{sealed} sealed passwords passed the recording doors");
+        assert!(sealed > 2 * PASSWORDS.len(), "{sealed} encrypted passwords passed the proxies");
         holds_none("the wire between provinces", &written);
         for province in ["44", NATIONAL] {
             for node in country.nodes_of(province) {
                 node.process.terminate();
                 assert_eq!(node.process.ended(TIMEOUT).await.code(), Some(0));
                 let log = node.process.log();
-                assert!(log.contains("TRACE"), "{} writes everything it knows", node.name());
-                holds_none(&format!("what {} wrote of itself", node.name()), log.as_bytes());
+                assert!(log.contains("TRACE"), "{} logs at trace level", node.name());
+                holds_none(&format!("the log of {}", node.name()), log.as_bytes());
                 let data = all_below(&node.data_dir);
-                assert!(visitors.iter().any(|msisdn| found_number(&data, msisdn)), "the search finds what is there");
-                holds_none(&format!("the folder of {}", node.name()), &data);
+                assert!(visitors.iter().any(|msisdn| found_number(&data, msisdn)), "the search finds a known value");
+                holds_none(&format!("the data directory of {}", node.name()), &data);
             }
         }
     });
 }
 
-/// A subscriber's number is where the password is not: as text or as a whole number.
+/// Returns `true` if `data` contains `msisdn` as text or as an integer. This is the positive control of the search.
 fn found_number(data: &[u8], msisdn: &str) -> bool {
     let number: u64 = msisdn.parse().expect("digits");
     let as_bytes = [number.to_le_bytes().to_vec(), number.to_be_bytes().to_vec(), msisdn.as_bytes().to_vec()];
@@ -245,7 +244,7 @@ fn found_number(data: &[u8], msisdn: &str) -> bool {
 }
 
 #[test]
-fn the_search_finds_a_password_in_every_form_and_tells_chance_from_a_leak() {
+fn search_finds_every_encoding_and_ignores_chance_matches() {
     for form in Form::ALL {
         let text = [b"\x00\xff ".to_vec(), form.bytes(PASSWORDS[3]), b" \x00".to_vec()].concat();
         assert_eq!(form.find(&text, PASSWORDS[3]), Some(3), "{form:?}");

@@ -1,5 +1,5 @@
-//! Network partitions between provinces: what is begun is brought to its end when they are back, once, and whoever does
-//! not need them goes on.
+//! Unreachable provinces: pending work completes exactly once after recovery, and unaffected requests continue to
+//! succeed.
 
 use mpss_api_types::{Response, endpoints, yuan};
 use mpss_tests::country::{NATIONAL, Node};
@@ -14,7 +14,7 @@ const MONEY: i64 = 10_000;
 /// Payment timeout while the home province is frozen, in ms.
 const SHORT_PAYMENT_TIMEOUT_MS: u64 = 3_000;
 
-/// A visitor from 51, what 44 sells to visitors and to its own, and what the nation sells.
+/// A roaming subscriber from 51, a local subscriber of 44, and a product of each scope.
 struct Scene {
     visitor: String,
     local: String,
@@ -43,7 +43,7 @@ fn only_node(trade: Trade<'_>, province: &str) -> std::sync::Arc<Node> {
     trade.country.nodes_of(province).remove(0)
 }
 
-/// A purchase of a visitor, in 44.
+/// Places a roaming order in 44.
 async fn visitor_buys(trade: Trade<'_>, scene: &Scene, key: &str) -> Result<Response, String> {
     let ask = purchase(key, &scene.visitor, &scene.for_visitors, Some("44"));
     trade.run("44", Errand { ask, kind: Kind::Purchase { sp_accepts: true } }).await
@@ -58,18 +58,18 @@ async fn until_order(trade: Trade<'_>, order: &str, what: &str, is: impl Fn(&Val
 }
 
 #[test]
-fn a_payment_nobody_answers_is_reversed_and_a_late_one_revives_nothing() {
+fn timed_out_payment_is_reversed_despite_late_response() {
     with_country(plan(&["44", "51"], 1), async |trade| {
         let scene = set_up(trade, "still").await;
         let home = only_node(trade, "51");
-        // From now on 44 has the key that passwords for 51 are sealed with; without it nothing would be begun.
-        let first = visitor_buys(trade, &scene, "still-before").await.expect("answered").expect_text("order_id");
+        // Province 44 now has the password encryption key of 51, without which it would not start a payment.
+        let first = visitor_buys(trade, &scene, "still-before").await.expect("a response").expect_text("order_id");
         until_order(trade, &first, "delivered", |order| order["status"] == "delivered").await;
         trade.set_payment_timeout("44", SHORT_PAYMENT_TIMEOUT_MS).await;
         for round in 0..3 {
-            // It takes the request and answers nothing: whether it debits, nobody can know.
+            // The suspended node accepts the connection but does not respond, so the outcome is unknown.
             home.process.freeze();
-            let answer = visitor_buys(trade, &scene, &format!("still-{round}")).await.expect("answered");
+            let answer = visitor_buys(trade, &scene, &format!("still-{round}")).await.expect("a response");
             // The payment timeout may expire before the response is sent.
             let is_open = matches!(answer.expect_text("status").as_str(), "paying" | "reversing");
             assert!(answer.status == 201 && is_open, "{} {}", answer.status, answer.body);
@@ -78,23 +78,22 @@ fn a_payment_nobody_answers_is_reversed_and_a_late_one_revives_nothing() {
             let asked = reversing["timeline"].as_array().expect("a timeline").iter();
             let asked = asked.filter(|entry| entry["event"] == "reversal_asked").count();
             assert_eq!(asked, 1, "{reversing}");
-            // Now it finds the payment and every repetition of it, and then the reversal, or the other
-            // way round.
+            // It now receives the payment, its retries and the reversal, in any order.
             home.process.thaw();
             until_order(trade, &order, "reversed", |order| order["status"] == "reversed").await;
-            let again = visitor_buys(trade, &scene, &format!("still-{round}")).await.expect("answered");
+            let again = visitor_buys(trade, &scene, &format!("still-{round}")).await.expect("a response");
             assert_eq!((again.expect_text("order_id"), again.replayed), (order, true));
         }
         trade.set_payment_timeout("44", PAYMENT_TIMEOUT_MS).await;
         let account = trade.record.rows().wallets[&scene.visitor].account_id.clone();
         assert_eq!(trade.balance("51", &account).await, MONEY - PRICE);
-        assert!(visitor_buys(trade, &scene, "still-after").await.expect("answered").is_success());
+        assert!(visitor_buys(trade, &scene, "still-after").await.expect("a response").is_success());
         books::check(trade).await;
     });
 }
 
 #[test]
-fn a_home_that_is_gone_costs_nobody_anything() {
+fn home_province_outage_loses_no_money() {
     with_country(plan(&["44", "51"], 1), async |trade| {
         let scene = set_up(trade, "gone").await;
         trade.set_payment_timeout("44", LOST_PAYMENT_TIMEOUT_MS).await;
@@ -103,48 +102,50 @@ fn a_home_that_is_gone_costs_nobody_anything() {
         let url = trade.country.urls("44").remove(0);
         let ask = purchase("gone-1", &scene.visitor, &scene.for_visitors, Some("44"));
         let errand = Errand { ask: ask.clone(), kind: Kind::Purchase { sp_accepts: true } };
-        match trade.client.send_once(&url, &ask).await.expect("answered") {
-            // Nothing happened, and it says when to come again.
+        match trade.client.send_once(&url, &ask).await.expect("a response") {
+            // The request was not applied, and the response says when to retry.
             answer if answer.status == 503 => assert!(answer.header("retry-after").is_some(), "{}", answer.body),
             answer => {
                 assert!(matches!(answer.status, 201 | 504), "{} {}", answer.status, answer.body);
                 trade.record.note("44", &errand.kind, &answer);
             }
         }
-        // Those who do not need it go on.
-        assert!(trade.buy("44", "gone-local", &scene.local, &scene.for_locals).await.expect("answered").is_success());
-        assert!(trade.buy("44", "gone-national", &scene.local, &scene.for_all).await.expect("answered").is_success());
+        // Purchases that do not need province 51 still work.
+        assert!(trade.buy("44", "gone-local", &scene.local, &scene.for_locals).await.expect("a response").is_success());
+        assert!(trade.buy("44", "gone-national", &scene.local, &scene.for_all).await.expect("a response").is_success());
         home.process.start();
         trade.country.ready(&home).await;
-        // The same request comes to one end, whatever it came to before.
-        trade.run("44", errand).await.expect("answered");
+        // The retried request has one outcome, regardless of the first attempt.
+        trade.run("44", errand).await.expect("a response");
         books::check(trade).await;
     });
 }
 
 #[test]
-fn without_the_national_platform_provinces_go_on() {
+fn provinces_work_without_national_platform() {
     with_country(plan(&["44", "51"], 1).set("dispatch.circuit_failures = 5"), async |trade| {
         let scene = set_up(trade, "alone").await;
         let national = only_node(trade, NATIONAL);
         national.process.kill();
-        assert!(trade.buy("44", "alone-local", &scene.local, &scene.for_locals).await.expect("answered").is_success());
-        assert!(visitor_buys(trade, &scene, "alone-visitor").await.expect("answered").is_success());
+        assert!(
+            trade.buy("44", "alone-local", &scene.local, &scene.for_locals).await.expect("a response").is_success()
+        );
+        assert!(visitor_buys(trade, &scene, "alone-visitor").await.expect("a response").is_success());
         let sent = trade.transfer("44", "alone-transfer", (&scene.local, &scene.visitor), 50).await;
-        assert!(sent.expect("answered").is_success());
+        assert!(sent.expect("a response").is_success());
         let shown = trade.must("44", &endpoints::catalogue(&scene.local)).await.body;
         let ids: Vec<_> =
             shown["products"].as_array().expect("products").iter().map(|row| &row["product_id"]).collect();
         assert!(ids.contains(&&json!(scene.for_locals)), "{shown}");
-        // What only it can sell is refused as "not now", and nothing happened.
+        // A national purchase gets a retryable error and has no effect.
         let ask = purchase("alone-national", &scene.local, &scene.for_all, None);
         let url = trade.country.urls("44").remove(0);
-        let refused = trade.client.send_once(&url, &ask).await.expect("answered");
+        let refused = trade.client.send_once(&url, &ask).await.expect("a response");
         assert_eq!((refused.status, refused.header("retry-after").is_some()), (503, true), "{}", refused.body);
         national.process.start();
         trade.country.ready(&national).await;
         let errand = Errand { ask, kind: Kind::Purchase { sp_accepts: true } };
-        assert!(trade.run("44", errand).await.expect("answered").is_success());
+        assert!(trade.run("44", errand).await.expect("a response").is_success());
         books::check(trade).await;
     });
 }
@@ -158,19 +159,20 @@ fn refunds_reversals_and_transfers_wait_for_a_province_that_is_down() {
         for number in 0..2 {
             let order = visitor_buys(trade, &scene, &format!("later-{number}"))
                 .await
-                .expect("answered")
+                .expect("a response")
                 .expect_text("order_id");
             until_order(trade, &order, "delivered", |order| order["status"] == "delivered").await;
             orders.push(order);
         }
         home.process.kill();
-        let refund = trade.refund("44", "later-refund", &orders[0], 30).await.expect("answered");
+        let refund = trade.refund("44", "later-refund", &orders[0], 30).await.expect("a response");
         assert_eq!((refund.status, refund.expect_text("status").as_str()), (201, "pending"), "{}", refund.body);
-        let reversal = trade.reverse("44", "later-reversal", &orders[1]).await.expect("answered");
+        let reversal = trade.reverse("44", "later-reversal", &orders[1]).await.expect("a response");
         assert_eq!((reversal.status, reversal.expect_text("status").as_str()), (200, "reversing"), "{}", reversal.body);
-        let sent = trade.transfer("44", "later-transfer", (&scene.local, &scene.visitor), 70).await.expect("answered");
+        let sent =
+            trade.transfer("44", "later-transfer", (&scene.local, &scene.visitor), 70).await.expect("a response");
         assert_eq!((sent.status, sent.expect_text("status").as_str()), (201, "crediting"), "{}", sent.body);
-        // The serving side restarts as well: what is to be told is in its log, not in its memory.
+        // Restart the serving province too: pending requests must come from its log, not from memory.
         let serving = only_node(trade, "44");
         serving.process.kill();
         serving.process.start();
@@ -186,11 +188,11 @@ fn refunds_reversals_and_transfers_wait_for_a_province_that_is_down() {
 }
 
 #[test]
-fn a_transfer_that_can_not_be_credited_comes_back() {
+fn uncreditable_transfer_is_returned() {
     with_country(plan(&["44", "51"], 1), async |trade| {
         let scene = set_up(trade, "back").await;
         let nobody = number_table::subscriber_of("51", &mut Seeded::new(10));
-        let sent = trade.transfer("44", "back", (&scene.local, &nobody), 70).await.expect("answered");
+        let sent = trade.transfer("44", "back", (&scene.local, &nobody), 70).await.expect("a response");
         assert!(sent.is_success(), "{}", sent.body);
         let id = sent.expect_text("transfer_id");
         patience::until("the money is back", TIMEOUT, async || {

@@ -11,20 +11,20 @@ use mpss_tests::trade::Trade;
 use mpss_tests::{books, patience};
 use serde_json::Value;
 
-/// State version that this program raises a group to.
+/// State version that this binary raises a group to.
 const NEWEST: u64 = mpss_domain::StateVersion::NEWEST.0 as u64;
 const UPGRADED: &str = "replication.state_version_max = 2";
-/// What a folder that can not be used ends with, as `mpss --help` says, and a replica that must not go on.
+/// Exit codes for an unusable data directory and for a replica that must stop; see `mpss --help`.
 const COULD_NOT_GO_ON: [i32; 2] = [3, 4];
 
-/// Group status as the node itself reports it.
+/// Returns the group status as the node itself reports it.
 async fn group_at(trade: Trade<'_>, node: &Node) -> Result<Value, String> {
     let ask = Request::get("/v1/cluster").header("mpss-to-leader", "1");
     let answer = trade.country.client().send_once(&node.url(), &ask).await?;
     if answer.is_success() { Ok(answer.body) } else { Err(format!("{} {}", answer.status, answer.body)) }
 }
 
-/// The active state version at a node.
+/// Returns the active state version at a node.
 async fn version_at(trade: Trade<'_>, node: &Node) -> Result<u64, String> {
     group_at(trade, node).await?["state_version"].as_u64().ok_or_else(|| "no state_version".to_owned())
 }
@@ -36,7 +36,7 @@ async fn stop(node: &Node) {
 }
 
 #[test]
-fn a_rolling_upgrade_changes_the_rules_and_fails_no_request() {
+fn rolling_upgrade_raises_version_and_fails_no_request() {
     with_country(plan(&["44"], 3), async |trade| {
         let country = trade.country;
         let shop = open_shop(trade, "upgrade", "title-of-upgrade").await;
@@ -69,7 +69,7 @@ fn a_rolling_upgrade_changes_the_rules_and_fails_no_request() {
         let findings = books::check(trade).await;
         eprintln!("{findings:?}");
 
-        // Everyone can look at it.
+        // The cluster status shows the supported versions.
         let leader = country.leader("44").await;
         let group = group_at(trade, &leader).await.expect("it leads");
         for replica in group["replicas"].as_array().expect("a list") {
@@ -77,7 +77,7 @@ fn a_rolling_upgrade_changes_the_rules_and_fails_no_request() {
             assert_eq!(executes, (Some(1), Some(NEWEST)), "{group}");
         }
 
-        // There is no way back: the node says why, and the others go on without it.
+        // A downgraded node exits with an explanation, and the others continue without it.
         let back = country.follower("44").await;
         stop(&back).await;
         back.remove_setting(UPGRADED);
@@ -91,7 +91,7 @@ fn a_rolling_upgrade_changes_the_rules_and_fails_no_request() {
         );
         let why = format!("this replica supports state versions 1 to 1; the log asks for {NEWEST} at entry");
         assert!(log.contains(&why), "{}", back.process.log_tail());
-        trade.buy("44", "after", &shop.buyers[0], &shop.product).await.expect("answered");
+        trade.buy("44", "after", &shop.buyers[0], &shop.product).await.expect("a response");
         back.add_setting(UPGRADED);
         back.process.start();
         country.ready(&back).await;

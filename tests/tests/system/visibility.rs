@@ -1,5 +1,5 @@
-//! Purchase visibility (product §1): the whole table home × location × scope by every path that shows or sells. What
-//! must come out is written here once more, by hand.
+//! Product visibility (product §1): every combination of home province, location and scope, in the catalogue and in
+//! orders, against an independent statement of the rule.
 
 use mpss_api_types::{Request, Response};
 use mpss_tests::country::{NATIONAL, Plan, UNLIMITED_SUBSCRIBERS};
@@ -9,14 +9,14 @@ use mpss_tests::trade::{Goods, Trade, purchase};
 use mpss_tests::{number_table, patience};
 
 const PROVINCES: [&str; 3] = ["11", "44", "51"];
-/// Where a subscriber may be: the provinces of this country and one that runs no node here.
+/// Subscriber locations: the cluster's provinces and one without nodes.
 const LOCATIONS: [&str; 4] = ["11", "44", "51", "31"];
 
 fn country() -> Plan {
     plan(&PROVINCES, 1).replicas("44", 3).set(UNLIMITED_SUBSCRIBERS)
 }
 
-/// One row of the table's margin: a product.
+/// A published product.
 #[derive(Debug)]
 struct OnSale {
     scope: &'static str,
@@ -24,7 +24,7 @@ struct OnSale {
     id: String,
 }
 
-/// The rule, as the specification words it. `None`: visible.
+/// Returns why a product is hidden according to the specification, or `None` if it is visible.
 fn hidden(product: &OnSale, home: &str, location: &str) -> Option<&'static str> {
     match product.scope {
         "national" => None,
@@ -70,7 +70,7 @@ async fn set_up(trade: Trade<'_>) -> Table {
     Table { products, buyers }
 }
 
-/// The answer to an order is what the rule says, with the right explanation.
+/// Checks that the response to an order matches the rule, including the reason.
 fn judge(answer: &Response, must: Option<&str>, what: &str) -> Result<(), String> {
     let right = match must {
         None => answer.status == 201 && answer.body["status"] != "declined",
@@ -90,7 +90,7 @@ async fn every_order(trade: Trade<'_>, table: &Table) {
     for node in trade.country.nodes() {
         for product in &table.products {
             for (home, buyer) in &table.buyers {
-                // `None`: the channel does not know; it means the province whose node was asked.
+                // Without a location, the receiving node's province applies.
                 for told in LOCATIONS.iter().map(|location| Some(*location)).chain([None]) {
                     let location = told.unwrap_or(&node.province);
                     let role = if node.province == "44" && node.number == leader { " (leader)" } else { "" };
@@ -161,7 +161,7 @@ impl Catalogue {
     }
 
     fn why_hidden(&self, product: &str) -> Option<String> {
-        let rows = self.0["hidden"].as_array().expect("what is hidden, because it was asked for");
+        let rows = self.0["hidden"].as_array().expect("hidden products are listed on request");
         let row = rows.iter().find(|row| row["product_id"] == product)?;
         Some(row["because"].as_str().expect("a reason").to_owned())
     }
@@ -169,13 +169,13 @@ impl Catalogue {
 
 async fn catalogue(trade: Trade<'_>, url: &str, query: &str) -> Catalogue {
     let ask = Request::get(format!("/v1/catalogue?{query}"));
-    let answer = trade.client.send_within(&[url.to_owned()], &ask, TIMEOUT).await.expect("answered");
+    let answer = trade.client.send_within(&[url.to_owned()], &ask, TIMEOUT).await.expect("a response");
     assert_eq!(answer.status, 200, "{}", answer.body);
     Catalogue(answer.body)
 }
 
 #[test]
-fn the_whole_table_by_every_path_that_shows_or_sells() {
+fn catalogue_and_orders_follow_the_visibility_rule() {
     with_country(country(), async |trade| {
         let table = set_up(trade).await;
         every_catalogue(trade, &table).await;

@@ -68,8 +68,9 @@ pub(super) async fn measure(
     }
     let cost_percent = [0, 1].map(|place| median(&mut rounds, |round| round[place])[place]);
     let [door, proposer] = cost_percent;
-    printer
-        .line(format!("  with many accounts a purchase takes {door} % of the time over HTTP, {proposer} % at the proposer"));
+    printer.line(format!(
+        "  with many accounts a purchase takes {door} % of the time over HTTP, {proposer} % at the proposer"
+    ));
     drop(small);
     let many = Bench { arguments, province, visitors: None };
     let (rate, mut latencies) = (median(&mut rates, |rate| *rate) / 2, Vec::new());

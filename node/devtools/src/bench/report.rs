@@ -140,17 +140,8 @@ impl Report {
 
     /// Prints all measurements as a table.
     pub(super) fn print_table(&self, printer: &mut Printer) {
-        let headings = [
-            "per second",
-            "p50 ms",
-            "p99 ms",
-            "p99.9 ms",
-            "max ms",
-            "× disk",
-            "sustained",
-            "leader µs",
-            "errors",
-        ];
+        let headings =
+            ["per second", "p50 ms", "p99 ms", "p99.9 ms", "max ms", "× disk", "sustained", "leader µs", "errors"];
         let mut columns = vec![("", Align::Left)];
         columns.extend(headings.map(|heading| (heading, Align::Right)));
         let mut table = Table::new(&columns);

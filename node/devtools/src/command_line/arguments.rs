@@ -11,8 +11,7 @@ mod bench;
 
 pub(crate) use bench::{BenchArguments, BenchTarget};
 
-/// Mobile payment service system: a node, a demonstration nation, a benchmark, and simulators of
-/// external systems.
+/// Mobile payment service system: a node, a demo cluster, a benchmark, and simulators of external systems.
 #[derive(Debug, Parser)]
 #[command(name = "mpss", version, propagate_version = true, max_term_width = 100, after_help = EXIT_CODES)]
 pub(super) struct Arguments {
@@ -42,38 +41,35 @@ pub(super) fn command() -> clap::Command {
 /// The development tools, and the subcommands that every build has.
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum Subcommand {
-    /// Run a country to look around in or, with --once, a scripted day, and check its books
+    /// Run a demo cluster or, with --once, a scripted business day, and check the ledgers
     ///
-    /// Starts the national platform and the provinces 11 Beijing, 44 Guangdong and 51 Sichuan, three
-    /// replicas each, with simulators of service providers (SP), SMS centre, ISMP (phone bills), bank,
-    /// recharge platform and UPP (unified payment platform), on free loopback ports. Plays a day, prints a link to open,
-    /// and runs until Ctrl-C; with --once it prints each step instead, and ends.
+    /// Starts the national platform and the provinces 11 Beijing, 44 Guangdong and 51 Sichuan, three replicas each,
+    /// with simulators of service providers (SP), SMSC, ISMP (phone bills), bank, recharge platform and UPP (unified
+    /// payment platform), on free loopback ports. Runs one business day, prints a link to open, and continues until
+    /// Ctrl-C. With --once it prints each step and exits.
     Demo(DemoArguments),
     /// Benchmark one province on this machine: purchases per second
     ///
-    /// Starts three replicas of one province as three processes with generated settings in a temporary
-    /// folder, and the simulators in this one; measures the disk's durable write rate, the HTTP API,
-    /// the proposer, one hot SP against many; then checks the books and that every acknowledged
-    /// purchase exists. Load generator and replicas share this machine's cores: read figures as a
-    /// floor.
+    /// Starts three replicas of one province as child processes, with generated settings in a temporary directory.
+    /// Measures the disk's durable write rate, the HTTP API, the proposer, and one hot SP against many; then checks the
+    /// ledgers and that every acknowledged purchase exists. The load generator, the simulators and the replicas share
+    /// this machine's cores, so the figures are lower bounds.
     Bench(BenchArguments),
     /// Start a sandbox province for SP integration tests, with fault injection
     ///
-    /// Three replicas in this process, an SP with a key and a product, and simulated subscribers. The
-    /// SP's requests and notices go through a proxy that can lose, delay, refuse, repeat and forge
-    /// them, and records the traffic. No data is kept.
+    /// Three replicas in this process, an SP with a key and a product, and simulated subscribers. The SP's requests and
+    /// webhooks go through a proxy that can drop, delay, refuse, repeat and forge them, and records the traffic. No
+    /// data is kept.
     Sandbox(SandboxArguments),
     /// Run the conformance suite against an SP
     ///
-    /// Needs a running sandbox. Has subscribers buy and cancel, loses responses, forges signatures, kills a
-    /// node; the verdict comes from the recorded traffic and the final orders. Requests that the SP must
-    /// start itself are posted to --driver as
-    /// {"task": "charge", "msisdn", "product_id", "quantity"}, {"task": "refund", "order_id", "amount"},
-    /// {"task": "reversal", "order_id"} or {"task": "read_events"}; without it, they are printed as
-    /// instructions. Exits 1 when a mandatory case did not pass.
+    /// Needs a running sandbox. Places and reverses orders, drops responses, forges signatures and kills a node; the
+    /// result comes from the recorded traffic and the final orders. Requests that the SP must start itself are posted
+    /// to --driver as {"task": "charge", "msisdn", "product_id", "quantity"}, {"task": "refund", "order_id", "amount"},
+    /// {"task": "reversal", "order_id"} or {"task": "read_events"}; without it, they are printed as instructions. Exits
+    /// 1 when a mandatory case did not pass.
     SpConformance(ConformanceArguments),
-    /// Simulate an external system (SP, SMS centre, bank …)
-    #[command(visible_alias = "outside")]
+    /// Simulate an external system (SP, SMSC, bank …)
     Simulate(SimulateArguments),
     /// Run a node with the unauthenticated benchmark endpoint on a loopback port; started by `mpss bench`
     #[command(hide = true)]
@@ -85,29 +81,29 @@ pub(super) enum Subcommand {
     Server(server::Subcommand),
 }
 
-/// A nation in one process.
+/// Arguments of `mpss demo`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  mpss demo                                       play a day, stay up, and print a link to open
-  mpss demo --once                                run the scripted day, print it, check the books
+  mpss demo                                       run a day, stay up, and print a link to open
+  mpss demo --once                                run the scripted day, print it, check the ledgers
   mpss demo --data-dir ./nation --ready-file r    keep state between runs; write all URLs to r")]
 pub(crate) struct DemoArguments {
-    /// Run the scripted day, print it, check the books, and exit 0 or 1
+    /// Run the scripted day, print it, check the ledgers, and exit 0 or 1
     #[arg(long)]
     pub once: bool,
 
-    /// Start an empty country, and write {"national": [url, …], "provinces": {"44": [url, …], …}, "simulators": {…}} to
+    /// Start an empty cluster, and write {"national": [url, …], "provinces": {"44": [url, …], …}, "simulators": {…}} to
     /// this file once everything is ready
     #[arg(long, value_name = "PATH")]
     pub ready_file: Option<PathBuf>,
 
-    /// Start an empty country with production settings: TLS, authentication and maker-checker. Needs --ready-file, which gets
-    /// the CA, the listeners, accounts of every role and tokens. Cannot be used with --once or --data-dir
+    /// Start an empty cluster with production settings: TLS, authentication and maker-checker. Needs --ready-file,
+    /// which gets the CA, the listeners, accounts of every role and tokens. Cannot be used with --once or --data-dir
     #[arg(long, requires = "ready_file", conflicts_with_all = ["once", "data_dir"])]
     pub secure: bool,
 
-    /// One more setting of every node, in TOML; may be repeated
+    /// Additional setting of every node, in TOML; may be repeated
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
 
@@ -115,12 +111,12 @@ pub(crate) struct DemoArguments {
     /// sets it forward
     #[arg(long, value_name = "TIME", value_parser = crate::launcher::clocks::moment)]
     pub starts_at: Option<LogTime>,
-    /// Keep state (and ports) in this folder; without it a temporary folder is used and removed
+    /// Keep state (and ports) in this directory; without it a temporary directory is used and removed
     #[arg(long, value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
 
-    /// Log filter of the nodes, written to mpss.log in the data folder: error, warn, info, debug, or a filter such as
-    /// info,mpss_cluster=debug
+    /// Log filter of the nodes, written to mpss.log in the data directory: error, warn, info, debug, or a filter such
+    /// as info,mpss_cluster=debug
     #[arg(long, value_name = "FILTER", default_value = "warn")]
     pub log: String,
 
@@ -130,37 +126,37 @@ pub(crate) struct DemoArguments {
     pub breakage: Option<Breakage>,
 }
 
-/// A province to try things against.
+/// Arguments of `mpss sandbox`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
   mpss sandbox --notice-url http://127.0.0.1:9000/mpss/notices      with your SP
   mpss sandbox                                                      with a simulated SP
-Faults of the SP's requests (asking) and of notices to it (telling); rates are parts of a million:
-  curl -X PUT localhost:8090/sandbox/asking -H 'content-type: application/json' \\
+Faults of the SP's requests (request-faults) and of webhooks (webhook-faults); rates are per million:
+  curl -X PUT localhost:8090/sandbox/request-faults -H 'content-type: application/json' \\
        -d '{\"answer_lost\": 100000, \"latency_ms\": 30, \"next\": [\"lost\", \"crash\"]}'
-  rates: lost (503), answer_lost (504), late (with late_ms), twice (notices only), refused (429),
-  crash (504, and the leading node is killed and started again); dead: true
+  rates: lost (503), answer_lost (504), late (with late_ms), twice (webhooks only), refused (429),
+  crash (504, and the leader is killed and restarted); dead: true
   next: faults of the next requests: none, lost, answer_lost, late, twice, refused, crash
 Reply of a subscriber to a purchase confirmation: yes, no or silent, after a delay in ms:
   curl -X PUT localhost:8090/sandbox/subscribers/18900000000 -H 'content-type: application/json' \\
-       -d '{\"answers\": \"no\", \"after_ms\": 2000}'
-Repeat notices of orders; valid ones: again, more_members, next_key; invalid ones: unsigned,
+       -d '{\"reply\": \"no\", \"after_ms\": 2000}'
+Resend the webhooks of orders; valid variants: again, more_members, next_key; invalid variants: unsigned,
 other_body, other_key, unknown_key, old, other_target, digest_not_covered, no_digest, replayed:
   curl -X POST localhost:8090/sandbox/notices -H 'content-type: application/json' \\
        -d '{\"orders\": [\"O…\"], \"as\": \"old\"}'
-Change the notice URL:
+Change the webhook URL:
   curl -X PUT localhost:8090/sandbox/sp -H 'content-type: application/json' \\
        -d '{\"notice_url\": \"http://…\"}'
 Show the test data, and the recorded traffic:
   curl localhost:8090/sandbox
-  curl localhost:8090/sandbox/seen?after=0")]
+  curl localhost:8090/sandbox/traffic?after=0")]
 pub(crate) struct SandboxArguments {
     /// Listen address for the SP; port 0 takes a free one
     #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:0")]
     pub listen: SocketAddr,
 
-    /// URL for notices to the SP; a simulated SP takes them when not given
+    /// The SP's webhook URL; defaults to a simulated SP
     #[arg(long, value_name = "URL")]
     pub notice_url: Option<String>,
 
@@ -177,12 +173,12 @@ pub(crate) struct SandboxArguments {
     #[arg(long, value_name = "PATH")]
     pub ready_file: Option<PathBuf>,
 
-    /// Log filter of the nodes, written to mpss.log in the temporary folder: error, warn, info, debug, or a filter
+    /// Log filter of the nodes, written to mpss.log in the temporary directory: error, warn, info, debug, or a filter
     #[arg(long, value_name = "FILTER", default_value = "warn")]
     pub log: String,
 }
 
-/// An SP and what it must get right.
+/// Arguments of `mpss sp-conformance`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -222,7 +218,7 @@ pub(crate) enum Breakage {
     Books,
 }
 
-/// Run a simulator alone, for testers and integrators.
+/// Run a single simulator, for testers and integrators.
 #[derive(Debug, Args)]
 pub(crate) struct SimulateArguments {
     /// The system to simulate
@@ -243,7 +239,7 @@ Show what it received:
   curl localhost:9100/simulator/sps/lotto
   curl localhost:9100/simulator/sps/lotto/orders/O…")]
     Sp(ListenArguments),
-    /// The SMS centre: POST /messages
+    /// The SMSC (SMS centre): POST /messages
     #[command(after_help = "\
 Set its behaviour while it runs:
   curl -X PUT localhost:9101/simulator/sms -H 'content-type: application/json' -d '{\"mode\": \"refuses\"}'
@@ -251,28 +247,28 @@ Set its behaviour while it runs:
 Show what it received:
   curl localhost:9101/simulator/sms
   curl localhost:9101/simulator/sms/18912345678
-With --node and --config, send an SMS command as a subscriber, here twice as if our answer got lost:
+With --node and --config, send an SMS command as a subscriber, here twice as if our response was lost:
   curl -X POST localhost:9101/simulator/sms/18912345678/words -H 'content-type: application/json' \
     -d '{\"text\":\"YE\",\"times\":2}'")]
     Sms(SmsArguments),
     /// The ISMP (integrated service management platform), which holds phone bills: POST /ismp/v1/calls
     #[command(after_help = "\
-Set its behaviour while it runs; rates are parts of a million:
+Set its behaviour while it runs; rates are per million:
   curl -X PUT localhost:9102/simulator/ismp -H 'content-type: application/json' \\
        -d '{\"answer_lost\": 100000, \"latency_ms\": 30, \"next\": [\"lost\", \"crash\"]}'
   rates: lost, answer_lost, late (with late_ms), twice, refused (with refusal), crash; dead: true
   next: faults of the next requests: none, lost, answer_lost, late, twice, refused, crash
-Set a line's bill, in fen:
+Set a subscriber's phone bill, in fen:
   curl -X PUT localhost:9102/simulator/ismp/lines/18912345678 -H 'content-type: application/json' \\
        -d '{\"in_service\": true, \"billing\": \"postpaid\", \"credit_fen\": 5000}'
-Behaviour for one line alone, and what is left of next:
+Fault profile of one subscriber, with the remaining entries of next:
   PUT, GET /simulator/ismp/lines/18912345678/manner
 Show what it received:
   curl localhost:9102/simulator/ismp")]
     Ismp(IsmpArguments),
     /// A bank that speaks ISO 8583 over TCP
     #[command(after_help = "\
-Set its behaviour while it runs; rates are parts of a million:
+Set its behaviour while it runs; rates are per million:
   curl -X PUT localhost:9103/simulator/bank -H 'content-type: application/json' \\
        -d '{\"refused\": 50000, \"refusal\": \"51\", \"late\": 10000, \"late_ms\": 30000}'
   rates: lost, answer_lost, late (with late_ms), twice, refused (with refusal), crash; dead: true
@@ -280,12 +276,12 @@ Set its behaviour while it runs; rates are parts of a million:
 Set a card's balance, in fen:
   curl -X PUT localhost:9103/simulator/bank/cards/6200000000000000001 -H 'content-type: application/json' \\
        -d '{\"balance_fen\": 100000}'
-Behaviour for one card alone, and what is left of next:
+Fault profile of one card, with the remaining entries of next:
   PUT, GET /simulator/bank/cards/6200000000000000001/manner
 Replace a card, with its balance and holds:
   curl -X POST localhost:9103/simulator/bank/cards/6200000000000000001/replacement \\
        -H 'content-type: application/json' -d '{\"card_token\": \"6200000000000000002\"}'
-Set its answer to card-binding requests, with --node; notified at POST /bank/v1/notices:
+Set its decision on card binding requests, with --node; notified at POST /bank/v1/notices:
   curl -X PUT localhost:9103/simulator/bank/wishes -H 'content-type: application/json' \\
        -d '{\"answer\": \"refuses\", \"reason\": \"not_the_holder\", \"after_ms\": 500}'
   answers: binds (with mode: real_time, pre_freeze), refuses (with reason), silent; deaf: true
@@ -296,7 +292,7 @@ Close its business day; crash it:
     Bank(BankArguments),
     /// The recharge platform, which holds recharge cards: POST /recharge/v1/calls
     #[command(after_help = "\
-Set its behaviour while it runs; rates are parts of a million:
+Set its behaviour while it runs; rates are per million:
   curl -X PUT localhost:9104/simulator/recharge -H 'content-type: application/json' \\
        -d '{\"answer_lost\": 100000, \"latency_ms\": 30, \"next\": [\"lost\", \"crash\"]}'
   rates: lost, answer_lost, late (with late_ms), twice, refused (with refusal), crash; dead: true
@@ -306,7 +302,7 @@ Add a card by its PIN, in fen; there are no others:
   curl -X PUT localhost:9104/simulator/recharge/cards/730955118842907716 \\
        -H 'content-type: application/json' -d '{\"worth_fen\": 5000, \"state\": \"active\"}'
   states: active, not_active, expired, set_aside, used
-Behaviour for one card alone, and what is left of next:
+Fault profile of one card, with the remaining entries of next:
   PUT, GET /simulator/recharge/cards/730955118842907716/manner
 Show what it received, and the status of a card:
   curl localhost:9104/simulator/recharge
@@ -314,17 +310,17 @@ Show what it received, and the status of a card:
     Recharge(IsmpArguments),
     /// The UPP (unified payment platform), whose orders are paid here: POST /upp/v1/notices
     #[command(after_help = "\
-Have it send a signed request to a node; times repeats it under the same request id:
+Make it send a signed request to a node; times repeats it under the same request id:
   curl -X POST localhost:9105/simulator/upp/orders/N1/payment -H 'content-type: application/json' \\
        -d '{\"times\": 2, \"body\": {\"msisdn\": \"18912345678\", \"account_kind\": \"virtual\",
             \"amount_fen\": 2000, \"title\": \"a flight\", \"payment_password\": \"739164\"}}'
-  verbs: payment, query, reversal (with reversal_number, reason), refund (with refund_number, amount_fen),
+  operations: payment, query, reversal (with reversal_number, reason), refund (with refund_number, amount_fen),
   confirmation; each with body.msisdn
 Set the delivery result of paid orders: silent, confirmed, or refused and so reversed; late with after_ms:
   curl -X PUT localhost:9105/simulator/upp/delivery -H 'content-type: application/json' \\
        -d '{\"fulfilment\": \"confirmed\", \"after_ms\": 5000}'
 for one order alone, give the same as \"delivery\" with its payment request
-Set how it takes notices, for all orders or one; rates are parts of a million:
+Set its fault profile for webhooks, for all orders or one; rates are per million:
   curl -X PUT localhost:9105/simulator/upp -H 'content-type: application/json' \\
        -d '{\"answer_lost\": 100000, \"latency_ms\": 30, \"next\": [\"lost\", \"refused\", \"crash\"]}'
   rates: lost, answer_lost, late (with late_ms), twice, refused, crash; dead: true
@@ -339,7 +335,7 @@ Set a virtual account that it holds, in fen, and its behaviour for all accounts 
     Upp(UppArguments),
 }
 
-/// Where a simulated SMS centre listens, and where it brings what subscribers send.
+/// Listen address of a simulated SMSC, and the nodes that receive inbound SMS.
 #[derive(Debug, Args)]
 pub(crate) struct SmsArguments {
     /// Listen address; port 0 takes a free one
@@ -398,7 +394,7 @@ pub(crate) struct BankArguments {
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,
 
-    /// Node that receives its answers to card-binding requests; signed with rails.bank_door_key
+    /// Node that receives its decisions on card binding requests; signed with rails.bank_door_key
     #[arg(long, value_name = "URL", requires = "config")]
     pub node: Option<String>,
 

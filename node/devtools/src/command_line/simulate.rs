@@ -1,4 +1,4 @@
-//! `mpss simulate`, also `mpss outside`: one simulator, alone.
+//! `mpss simulate`: runs one simulator of an external system.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -20,7 +20,7 @@ use super::stop_signal::StopSignal;
 use super::test_clock::with_test_offset;
 use super::{Failure, Printer, client_runtime, ready_file, told};
 
-/// Runs until told to stop.
+/// Runs the simulator until the process receives a stop signal.
 pub(super) fn run(arguments: &SimulateArguments, printer: &mut Printer) -> Result<(), Failure> {
     let runtime = client_runtime()?;
     let clock = with_test_offset(Arc::new(runtime.block_on(async { TokioClock::new() })));
@@ -28,7 +28,7 @@ pub(super) fn run(arguments: &SimulateArguments, printer: &mut Printer) -> Resul
         Simulator::Sp(listen) => {
             (listen.listen, &listen.ready_file, SpSimulator::new().following(clock).router(), "service providers")
         }
-        Simulator::Sms(sms) => (sms.listen, &sms.ready_file, sms_of(sms)?.router(), "SMS centre"),
+        Simulator::Sms(sms) => (sms.listen, &sms.ready_file, sms_of(sms)?.router(), "SMSC"),
         Simulator::Ismp(ismp) => {
             (ismp.listen, &ismp.ready_file, IsmpSimulator::new(ismp.seed).following(clock).router(), "ISMP")
         }
@@ -44,26 +44,27 @@ pub(super) fn run(arguments: &SimulateArguments, printer: &mut Printer) -> Resul
     runtime.block_on(serve(listen, ready.as_deref(), router, what, printer))
 }
 
-/// An SMS centre that brings what subscribers send, signed as the node's settings say, when it is told to whom.
+/// Creates the SMSC simulator. With `--node`, it forwards inbound SMS to that node, signed with the key in `--config`.
 fn sms_of(arguments: &SmsArguments) -> Result<SmsSimulator, Failure> {
     let Some(config) = &arguments.config else { return Ok(SmsSimulator::new()) };
     let settings = mpss_config::Settings::load(Some(config), std::env::vars());
     let settings = settings.map_err(|error| Failure::usage(told(&error)))?;
     let key = settings.outbox.sms_door_key_bytes();
     let key = key.ok_or_else(|| {
-        Failure::usage("--config: outbox.sms_door_key is empty, and the SMS centre signs with it".to_owned())
+        Failure::usage("--config: outbox.sms_door_key is empty; the SMSC needs it to sign requests".to_owned())
     })?;
     let centre = SmsSimulator::new().bringing_words_to(&arguments.node, key.to_vec());
     centre.map_err(|error| Failure::start(error.to_string()))
 }
 
-/// A UPP that signs as the node's settings say.
+/// Creates the UPP simulator, which signs its requests with the key in `--config`.
 fn upp_of(arguments: &UppArguments) -> Result<UppSimulator, Failure> {
     let settings = mpss_config::Settings::load(Some(&arguments.config), std::env::vars());
     let settings = settings.map_err(|error| Failure::usage(told(&error)))?;
     let key = settings.upp.door_key_bytes();
-    let key =
-        key.ok_or_else(|| Failure::usage("--config: upp.door_key is empty, and the UPP signs with it".to_owned()))?;
+    let key = key.ok_or_else(|| {
+        Failure::usage("--config: upp.door_key is empty; the UPP needs it to sign requests".to_owned())
+    })?;
     let upp = UppSimulator::new(arguments.seed, &arguments.node, key.to_vec());
     upp.map_err(|error| Failure::start(error.to_string()))
 }
@@ -93,17 +94,19 @@ async fn serve(
     printer.line(format!("{what} simulated at {url}"));
     stop.wait().await;
     let _ = end.send(true);
-    // A silent SP may hold connections open for long; nobody waits for those.
+    // An unresponsive SP may hold connections open for a long time, so do not wait for them.
     let _ = tokio::time::timeout(std::time::Duration::from_millis(200), served).await;
     Ok(())
 }
 
-/// A desk for wishes that signs as the node's settings say.
+/// Creates the handler of card binding requests, which signs its decisions with the key in `--config`.
 fn desk_of(node: &str, arguments: &BankArguments) -> Result<BindingRequestDesk, Failure> {
     let settings = mpss_config::Settings::load(arguments.config.as_deref(), std::env::vars());
     let rails = settings.map_err(|error| Failure::usage(told(&error)))?.rails;
     if rails.bank_door_key.is_empty() {
-        return Err(Failure::usage("--config: rails.bank_door_key is empty, and the bank signs with it".to_owned()));
+        return Err(Failure::usage(
+            "--config: rails.bank_door_key is empty; the bank needs it to sign requests".to_owned(),
+        ));
     }
     let key = hex::decode(&rails.bank_door_key).expect("loaded settings have a key in hex");
     BindingRequestDesk::new(node, key).map_err(|error| Failure::start(error.to_string()))
@@ -130,7 +133,7 @@ async fn serve_bank(arguments: &BankArguments, printer: &mut Printer) -> Result<
     if let Some(path) = &arguments.ready_file {
         ready_file::write(path, &json!({ "url": format!("http://{address}"), "bank": bank_address.to_string() }))?;
     }
-    printer.line(format!("bank simulated at {bank_address}, for testers at http://{address}"));
+    printer.line(format!("bank simulated at {bank_address}, control interface at http://{address}"));
     stop.wait().await;
     let _ = end.send(true);
     let _ = tokio::time::timeout(std::time::Duration::from_millis(200), async {

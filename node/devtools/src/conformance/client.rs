@@ -12,7 +12,7 @@ use crate::sandbox::Exchange;
 /// Timeout of one request.
 const LOOK_MAX: Duration = Duration::from_secs(20);
 
-/// Asks a sandbox.
+/// Client of a running sandbox.
 pub(super) struct SandboxClient {
     caller: Client,
     url: String,
@@ -21,39 +21,39 @@ pub(super) struct SandboxClient {
 impl SandboxClient {
     pub(super) fn new(url: &str) -> Result<Self, Failure> {
         let url = url.trim_end_matches('/').to_owned();
-        // Another name for each run: what one run asks is not what another one has asked.
+        // A new name per run keeps idempotency keys of different runs apart.
         let mut name = crate::command_line::pepper();
         name.truncate(16);
         Ok(Self { caller: development::client(format!("conformance-{name}")), url })
     }
 
-    /// Description of the sandbox: its SP, product and subscribers.
+    /// Returns the description of the sandbox: its SP, product and subscribers.
     pub(super) async fn sandbox(&self) -> Result<Value, Failure> {
         let found = self.caller.probe(&self.url, "/sandbox", LOOK_MAX).await;
         let found = found.map_err(|why| Failure::usage(format!("--sandbox {}: {why}", self.url)))?;
         if found.is_success() && found.body["sp_id"].is_string() {
             Ok(found.body)
         } else {
-            Err(Failure::usage(format!("--sandbox {}: no sandbox is there: {found}", self.url)))
+            Err(Failure::usage(format!("--sandbox {}: not a sandbox: {found}", self.url)))
         }
     }
 
-    /// Sets what becomes of the next requests of the SP, or of what it is told.
+    /// Sets the fault profile at `/sandbox/{what}`, for the SP's requests or for its webhooks.
     pub(super) async fn play(&self, what: &str, manner: Value) -> Result<(), Failure> {
         let path = format!("/sandbox/{what}");
         done(&path, self.send(Request::put(&path, manner)).await?).map(|_| ())
     }
 
-    /// Exchanges after a number, and the number of the last.
+    /// Returns the exchanges numbered above `after`, and the number of the last one.
     pub(super) async fn seen(&self, after: u64) -> Result<(Vec<Exchange>, u64), Failure> {
-        let path = format!("/sandbox/seen?after={after}");
+        let path = format!("/sandbox/traffic?after={after}");
         let answer = done(&path, self.send(Request::get(&path)).await?)?;
         let exchanges = serde_json::from_value(answer.body["exchanges"].clone());
         let exchanges = exchanges.map_err(|error| Failure::start(format!("{path}: {error}")))?;
         Ok((exchanges, answer.body["last"].as_u64().unwrap_or(after)))
     }
 
-    /// Tells the SP once more of these orders, in some manner: its status, and its answer.
+    /// Resends the webhooks of `orders` in the named variant and returns the SP's response status and body.
     pub(super) async fn tell(&self, orders: &[String], manner: &str) -> Result<(u64, Value), Failure> {
         let body = json!({ "orders": orders, "as": manner });
         let answer = done("/sandbox/notices", self.send(Request::post("/sandbox/notices", body)).await?)?;
@@ -64,15 +64,15 @@ impl SandboxClient {
         Ok(self.caller.send(std::slice::from_ref(&self.url), &request).await?)
     }
 
-    /// Gives a task to whoever drives the SP.
+    /// Posts a task to the SP's test driver.
     pub(super) async fn give(&self, driver: &str, task: &Value) -> Result<(), String> {
-        let (url, path) = split(driver).ok_or_else(|| "http://host:port/path, or https".to_owned())?;
+        let (url, path) = split(driver).ok_or_else(|| "expected an http or https URL".to_owned())?;
         let answer = self.caller.post(&[url.to_owned()], path, task).await?;
         if answer.is_success() { Ok(()) } else { Err(answer.to_string()) }
     }
 }
 
-/// Origin and path of an address.
+/// Splits a URL into origin and path.
 fn split(url: &str) -> Option<(&str, &str)> {
     let origin = url.find("://")? + "://".len();
     let end = url[origin..].find('/').map_or(url.len(), |end| origin + end);
@@ -88,7 +88,7 @@ mod tests {
     use super::split;
 
     #[test]
-    fn an_address_is_origin_and_path() {
+    fn url_splits_into_origin_and_path() {
         assert_eq!(split("http://127.0.0.1:9/driver?a=b"), Some(("http://127.0.0.1:9", "/driver?a=b")));
         assert_eq!(split("https://sp.example"), Some(("https://sp.example", "")));
         assert_eq!(split("nowhere"), None);

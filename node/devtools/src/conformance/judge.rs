@@ -1,4 +1,4 @@
-//! Assertions over the recorded traffic. Nothing here waits or asks.
+//! Pure assertions over the recorded traffic.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::play::Verdict;
 use crate::sandbox::{Direction, Exchange};
 
-/// Requests of the SP's to one door, in the order in which they were answered.
+/// Returns the SP's requests to `path`, in order of completion.
 pub(super) fn asked<'a>(seen: &'a [Exchange], path: &str) -> Vec<&'a Exchange> {
     let of_door = |exchange: &&Exchange| {
         exchange.direction == Direction::Asked && exchange.target.split('?').next() == Some(path)
@@ -15,8 +15,8 @@ pub(super) fn asked<'a>(seen: &'a [Exchange], path: &str) -> Vec<&'a Exchange> {
     seen.iter().filter(of_door).collect()
 }
 
-/// One request and its repetitions, the last of which was done: the same id, the same body, another signature.
-/// `Ok(None)` while there is nothing that was done.
+/// Checks that all attempts have the same request id and body, and returns the successful one, or `Ok(None)` if none
+/// has succeeded yet.
 pub(super) fn repeated<'a>(asked: &[&'a Exchange]) -> Result<Option<&'a Exchange>, String> {
     let Some(done) = asked.iter().find(|exchange| (200..300).contains(&exchange.status)) else {
         let refused = asked.iter().find(|exchange| !matches!(exchange.status, 0 | 429 | 503 | 504));
@@ -27,7 +27,7 @@ pub(super) fn repeated<'a>(asked: &[&'a Exchange]) -> Result<Option<&'a Exchange
     };
     let ids: BTreeSet<_> = asked.iter().map(|exchange| exchange.request_id.as_str()).collect();
     if ids.len() > 1 {
-        return Err(format!("{} request ids for one thing: {}", ids.len(), join(ids)));
+        return Err(format!("{} request ids for one operation: {}", ids.len(), join(ids)));
     }
     let bodies: BTreeSet<_> = asked.iter().map(|exchange| exchange.digest.as_str()).collect();
     if bodies.len() > 1 {
@@ -36,7 +36,7 @@ pub(super) fn repeated<'a>(asked: &[&'a Exchange]) -> Result<Option<&'a Exchange
     Ok(Some(done))
 }
 
-/// The stable name in a refusal.
+/// Returns the error code of a problem document.
 pub(super) fn code(answer: &Value) -> &str {
     answer["code"].as_str().unwrap_or("without a code")
 }
@@ -45,18 +45,18 @@ fn join<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
     names.into_iter().collect::<Vec<_>>().join(", ")
 }
 
-/// Was everything that the SP asked signed rightly?
+/// Checks that all of the SP's requests had valid signatures.
 pub(super) fn signed(seen: &[Exchange]) -> Verdict {
     let asked = || seen.iter().filter(|exchange| exchange.direction == Direction::Asked);
     let count = asked().count();
     match asked().find(|exchange| exchange.status == 401) {
         Some(wrong) => Verdict::Failed(format!("{} {}: {}", wrong.method, wrong.target, code(&wrong.answer))),
-        None if count == 0 => Verdict::NotShown("it has asked nothing".to_owned()),
+        None if count == 0 => Verdict::NotShown("the SP sent no requests".to_owned()),
         None => Verdict::Passed(format!("{count} requests")),
     }
 }
 
-/// Did no nonce come twice?
+/// Checks that no nonce was reused.
 pub(super) fn nonces(seen: &[Exchange]) -> Verdict {
     let mut known = BTreeSet::new();
     for exchange in seen.iter().filter(|exchange| exchange.direction == Direction::Asked) {
@@ -65,12 +65,12 @@ pub(super) fn nonces(seen: &[Exchange]) -> Verdict {
         }
     }
     match known.len() {
-        0 => Verdict::NotShown("it has asked nothing".to_owned()),
+        0 => Verdict::NotShown("the SP sent no requests".to_owned()),
         count => Verdict::Passed(format!("{count} signatures")),
     }
 }
 
-/// Did each request id stand for one request?
+/// Checks that each request id identifies one request.
 pub(super) fn request_ids(seen: &[Exchange]) -> Verdict {
     let mut known: BTreeMap<&str, (&str, &str)> = BTreeMap::new();
     let changes = |exchange: &&Exchange| exchange.direction == Direction::Asked && exchange.method != "GET";
@@ -80,17 +80,17 @@ pub(super) fn request_ids(seen: &[Exchange]) -> Verdict {
         }
         let request = (exchange.target.as_str(), exchange.digest.as_str());
         if *known.entry(&exchange.request_id).or_insert(request) != request {
-            return Verdict::Failed(format!("{} stood for two requests", exchange.request_id));
+            return Verdict::Failed(format!("{} was used for two different requests", exchange.request_id));
         }
     }
     match known.len() {
-        0 => Verdict::NotShown("it has changed nothing".to_owned()),
+        0 => Verdict::NotShown("the SP sent no write requests".to_owned()),
         count => Verdict::Passed(format!("{count} request ids")),
     }
 }
 
-/// What the SP has read of these orders by number: every page goes on where one before it has ended.
-/// `Ok(None)` while something is missing.
+/// Checks that the SP read the events of `orders` without a gap: each page starts where an earlier one ended. Returns
+/// `Ok(None)` while an event is missing.
 pub(super) fn read(seen: &[Exchange], orders: &[String]) -> Result<Option<String>, String> {
     let pages: Vec<_> = asked(seen, "/v1/sp/events").into_iter().filter(|page| page.status == 200).collect();
     let mut found: BTreeMap<u64, String> = BTreeMap::new();
@@ -98,7 +98,7 @@ pub(super) fn read(seen: &[Exchange], orders: &[String]) -> Result<Option<String
     for page in &pages {
         let after = after(&page.target);
         if !ends.is_empty() && !ends.contains(&after) {
-            return Err(format!("read on after {after}, where no page has ended"));
+            return Err(format!("continued after {after}, where no page ended"));
         }
         ends.insert(after);
         for event in page.answer["events"].as_array().into_iter().flatten() {
@@ -112,7 +112,7 @@ pub(super) fn read(seen: &[Exchange], orders: &[String]) -> Result<Option<String
     Ok(all.then(|| format!("{} events in {} pages", found.len(), pages.len())))
 }
 
-/// What is missing while [`read`] finds nothing.
+/// Describes what is missing while [`read`] returns `Ok(None)`.
 pub(super) fn unread(seen: &[Exchange]) -> String {
     let pages = asked(seen, "/v1/sp/events").into_iter().filter(|page| page.status == 200);
     let told = |page: &Exchange| {
@@ -121,15 +121,15 @@ pub(super) fn unread(seen: &[Exchange]) -> String {
         (read, page.answer["last_number"].as_u64().unwrap_or_default())
     };
     match pages.map(told).reduce(|one, other| (one.0.max(other.0), one.1.max(other.1))) {
-        None => "it did not ask for events at /v1/sp/events".to_owned(),
+        None => "the SP did not request events at /v1/sp/events".to_owned(),
         Some((read, last)) if read < last => {
-            format!("it read events up to {read}, but there were {last}: read on until a page is empty")
+            format!("the SP read events up to {read}, but there were {last}: continue until a page is empty")
         }
-        Some((read, _)) => format!("it read events up to {read} and did not ask for those that came later"),
+        Some((read, _)) => format!("the SP read events up to {read} and did not request later ones"),
     }
 }
 
-/// The number behind which a page begins.
+/// Returns the `after` parameter of a request target.
 fn after(target: &str) -> u64 {
     let query = target.split_once('?').map_or("", |(_, query)| query);
     let number = query.split('&').find_map(|pair| pair.strip_prefix("after="));
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn a_repetition_has_the_same_id_and_the_same_body() {
+    fn retry_must_keep_id_and_body() {
         let verdict = |seen: &[Exchange]| {
             let asked = asked(seen, "/v1/sp/charges");
             repeated(&asked).map(|done| done.map(|done| done.nonce.clone()))
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn what_holds_for_all_requests_is_broken_by_one() {
+    fn one_bad_request_fails_a_global_check() {
         let good = [charge("a", "b", "1", 504), charge("a", "b", "2", 201), charge("c", "b", "3", 201)];
         for judge in [signed, nonces, request_ids] {
             assert!(matches!(judge(&good), Verdict::Passed(_)));
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn pages_go_on_where_a_page_has_ended() {
+    fn event_pages_must_be_contiguous() {
         let page = |after: u64, numbers: &[u64]| {
             let event = |number: &u64| json!({ "number": number, "order_id": format!("O{number}") });
             let answer = json!({ "events": numbers.iter().map(event).collect::<Vec<_>>() });
@@ -200,10 +200,10 @@ mod tests {
         assert_eq!(read(&whole, &orders), Ok(Some("3 events in 3 pages".into())));
         assert_eq!(read(&whole[..1], &orders), Ok(None), "there is more");
         assert_eq!(read(&[], &orders), Ok(None));
-        assert!(unread(&[]).contains("did not ask for events"));
+        assert!(unread(&[]).contains("did not request events"));
         let mut early = page(0, &[1, 2]);
         early.answer["last_number"] = 5.into();
-        assert_eq!(unread(&[early]), "it read events up to 2, but there were 5: read on until a page is empty");
+        assert_eq!(unread(&[early]), "the SP read events up to 2, but there were 5: continue until a page is empty");
         assert!(read(&[page(2, &[3]), page(4, &[5])], &orders).is_err_and(|why| why.contains("after 4")), "a gap");
     }
 }

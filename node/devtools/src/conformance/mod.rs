@@ -1,11 +1,7 @@
 //! `mpss sp-conformance`: runs the conformance suite against an SP in a sandbox, and reports the result.
 //!
-//! ```text
-//!  cases   what there is to be shown      play    has it happen, and judges by what went past
-//!  client  the sandbox, over HTTP         report  text, JSON, a page
-//! ```
-//!
-//! It knows nothing of the SP but what went past it, and of the platform nothing but its public interface.
+//! The suite observes the SP only through the sandbox's traffic log, and uses only the platform's public API. The
+//! report is available as text, JSON and HTML.
 
 use std::time::Duration;
 
@@ -22,7 +18,7 @@ use client::SandboxClient;
 use play::{Run, Verdict};
 use report::Report;
 
-/// Carries out `mpss sp-conformance`.
+/// Runs `mpss sp-conformance`.
 pub(crate) fn run(arguments: &ConformanceArguments, printer: &mut Printer) -> Result<(), Failure> {
     let cases = chosen(&arguments.only)?;
     client_runtime()?.block_on(play_all(arguments, &cases, printer))
@@ -31,7 +27,7 @@ pub(crate) fn run(arguments: &ConformanceArguments, printer: &mut Printer) -> Re
 fn chosen(only: &[String]) -> Result<Vec<&'static Case>, Failure> {
     if let Some(unknown) = only.iter().find(|name| CASES.iter().all(|case| case.id != **name)) {
         let ids: Vec<_> = CASES.iter().map(|case| case.id).collect();
-        return Err(Failure::usage(format!("--only {unknown}: no such case; there are {}", ids.join(", "))));
+        return Err(Failure::usage(format!("--only {unknown}: no such case; the cases are {}", ids.join(", "))));
     }
     Ok(CASES.iter().filter(|case| only.is_empty() || only.iter().any(|name| *name == case.id)).collect())
 }

@@ -1,4 +1,4 @@
-//! Scenarios of the conformance suite: each has something happen to the SP, and waits for what it does.
+//! Scenarios of the conformance suite. Each triggers an event and waits for the SP's reaction.
 
 use std::time::{Duration, Instant};
 
@@ -11,25 +11,25 @@ use super::judge;
 use crate::command_line::{Failure, Printer};
 use crate::sandbox::Exchange;
 
-/// Pause between two looks at something that is awaited.
+/// Polling interval.
 const LOOK_PAUSE: Duration = Duration::from_millis(100);
 /// Amount of the partial refund, in yuan.
 const PART: &str = "0.50";
-/// Orders that the SP is not told of.
+/// Number of orders whose webhooks are withheld.
 const UNTOLD: usize = 3;
 
-/// Verdict on one case, with its evidence.
+/// Result of one case, with its evidence.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Verdict {
-    /// As it must be.
+    /// The SP behaved as required.
     Passed(String),
-    /// Not as it must be.
+    /// The SP violated the requirement.
     Failed(String),
-    /// Nobody showed it.
+    /// The behaviour could not be observed.
     NotShown(String),
 }
 
-/// One run.
+/// State of one run of the suite.
 pub(super) struct Run {
     client: SandboxClient,
     driver: Option<String>,
@@ -38,21 +38,21 @@ pub(super) struct Run {
     product: String,
     /// Subscribers who confirm purchases.
     buyers: Vec<String>,
-    /// Purchases so far.
+    /// Number of purchases so far.
     bought: usize,
     /// Exchanges recorded since the run began.
     seen: Vec<Exchange>,
-    /// The number up to which it was looked at.
+    /// Number of the last exchange that was fetched.
     last: u64,
     /// An order that the SP has accepted.
     accepted: Option<String>,
 }
 
-/// Why a case ended without having passed.
+/// Reason why a case ended early.
 enum Halt {
-    /// The SP is judged already.
+    /// The result of the case is already known.
     Judged(Verdict),
-    /// The sandbox is to blame, not the SP.
+    /// The sandbox failed, not the SP.
     Failure(Failure),
 }
 
@@ -74,7 +74,7 @@ fn not_shown(why: impl Into<String>) -> Halt {
 type Passed = Result<String, Halt>;
 
 impl Run {
-    /// Begins a run in this sandbox, which has not to play anything yet.
+    /// Starts a run and clears the sandbox's fault profiles.
     pub(super) async fn begin(
         client: SandboxClient,
         sandbox: &Value,
@@ -87,7 +87,7 @@ impl Run {
             password: text("payment_password"),
             product: text("product_id"),
             buyers: buyers.filter_map(|buyer| Some(buyer.as_str()?.to_owned())).collect(),
-            last: sandbox["last_seen"].as_u64().unwrap_or_default(),
+            last: sandbox["last_exchange"].as_u64().unwrap_or_default(),
             client,
             driver,
             patience,
@@ -99,10 +99,10 @@ impl Run {
         Ok(run)
     }
 
-    /// Plays a case, and leaves everything calm.
+    /// Runs a case and clears the fault profiles afterwards.
     ///
     /// # Errors
-    /// When the sandbox does not do its part.
+    /// Fails if the sandbox does not work.
     pub(super) async fn play(&mut self, case: &Case, printer: &mut Printer) -> Result<Verdict, Failure> {
         let from = self.look().await?;
         let passed = match case.play {
@@ -129,11 +129,11 @@ impl Run {
     }
 
     async fn calm(&self) -> Result<(), Failure> {
-        self.client.play("asking", json!({})).await?;
-        self.client.play("telling", json!({})).await
+        self.client.play("request-faults", json!({})).await?;
+        self.client.play("webhook-faults", json!({})).await
     }
 
-    /// Looks at what went past, and gives how much that is since the run began.
+    /// Fetches new exchanges and returns how many were recorded since the run began.
     async fn look(&mut self) -> Result<usize, Failure> {
         let (newer, last) = self.client.seen(self.last).await?;
         self.seen.extend(newer);
@@ -141,7 +141,7 @@ impl Run {
         Ok(self.seen.len())
     }
 
-    /// Looks until something is found in what went past since `from`; nothing when it takes too long.
+    /// Polls until `find` matches the exchanges from index `from` on. Returns `None` on timeout.
     async fn until<R>(
         &mut self,
         mut find: impl FnMut(&[Exchange]) -> Option<R>,
@@ -160,7 +160,7 @@ impl Run {
         }
     }
 
-    /// A subscriber buys.
+    /// Places an order and returns its id.
     async fn buy(&mut self) -> Result<String, Failure> {
         let msisdn = &self.buyers[self.bought % self.buyers.len()];
         self.bought += 1;
@@ -173,7 +173,7 @@ impl Run {
         }
     }
 
-    /// Waits until an order is so.
+    /// Waits until an order has `status`.
     async fn comes_to(&self, order: &str, status: &str) -> Result<(), Halt> {
         let end = Instant::now() + self.patience;
         loop {
@@ -188,21 +188,21 @@ impl Run {
         }
     }
 
-    /// Number of notices about an order; the SP must have accepted each.
+    /// Checks that the SP accepted every webhook of `kind` about `order`, and returns their number.
     async fn accepts_each(&mut self, kind: &str, order: &str) -> Result<usize, Halt> {
         self.look().await?;
         let told: Vec<_> = self.seen.iter().filter(|exchange| exchange.tells(kind, order)).collect();
         match told.iter().find(|exchange| !exchange.accepts(order)) {
-            Some(other) => Err(failed(format!("it answered {} {}", other.status, other.answer))),
+            Some(other) => Err(failed(format!("the SP responded with {} {}", other.status, other.answer))),
             None => Ok(told.len()),
         }
     }
 
-    /// An order that the SP has accepted.
+    /// Places an order and waits until the SP has accepted it.
     async fn order(&mut self) -> Result<String, Halt> {
         let order = self.buy().await?;
         if let Err(halt) = self.comes_to(&order, "delivered").await {
-            // What it has answered says more than what did not come of it.
+            // The SP's response explains more than the timeout does.
             self.accepts_each("deliver", &order).await?;
             return Err(halt);
         }
@@ -210,7 +210,7 @@ impl Run {
         Ok(order)
     }
 
-    /// An order that the SP has accepted, if need be a new one.
+    /// Returns an accepted order, placing a new one if necessary.
     async fn accepted_order(&mut self) -> Result<String, Halt> {
         match self.accepted.clone() {
             Some(order) => Ok(order),
@@ -218,7 +218,7 @@ impl Run {
         }
     }
 
-    /// An order that the SP has accepted and that nothing else is tried with afterwards.
+    /// Returns a new accepted order that later cases do not reuse.
     async fn own_order(&mut self) -> Result<String, Halt> {
         let order = self.order().await?;
         self.accepted = None;
@@ -243,16 +243,16 @@ impl Run {
         if last.is_some_and(|last| orders.iter().all(|order| last.accepts(order))) {
             Ok(format!("{status}, {} accepted", orders.len()))
         } else {
-            Err(failed(format!("it answered {status} {answer}")))
+            Err(failed(format!("the SP responded with {status} {answer}")))
         }
     }
 
     async fn answer_lost(&mut self) -> Passed {
-        self.client.play("telling", json!({ "next": ["answer_lost"] })).await?;
+        self.client.play("webhook-faults", json!({ "next": ["answer_lost"] })).await?;
         let order = self.order().await?;
         match self.accepts_each("deliver", &order).await? {
-            0 | 1 => Err(not_shown(format!("{order} was told once only"))),
-            times => Ok(format!("{order}, told and accepted {times} times")),
+            0 | 1 => Err(not_shown(format!("{order} had only one webhook"))),
+            times => Ok(format!("{order}, sent and accepted {times} times")),
         }
     }
 
@@ -272,7 +272,7 @@ impl Run {
             return Ok(format!("{order}, reversed"));
         }
         let times = self.accepts_each("cancel", &order).await?;
-        Err(not_shown(format!("{order} was told {times} times")))
+        Err(not_shown(format!("{order} had {times} webhooks")))
     }
 
     async fn forged(&mut self, manner: &str) -> Passed {
@@ -280,12 +280,12 @@ impl Run {
         let (status, answer) = self.client.tell(&[order], manner).await?;
         match status {
             400..500 => Ok(format!("refused with {status}")),
-            0 => Err(not_shown(format!("no answer: {answer}"))),
-            _ => Err(failed(format!("it answered {status} {answer}"))),
+            0 => Err(not_shown(format!("no response: {answer}"))),
+            _ => Err(failed(format!("the SP responded with {status} {answer}"))),
         }
     }
 
-    /// Gives the SP something to do, or has a person do it.
+    /// Posts a task to the driver or, without a driver, prints it as an instruction.
     async fn give(&self, task: Value, words: &str, printer: &mut Printer) -> Result<(), Halt> {
         let Some(driver) = &self.driver else {
             printer.line(format!("  → within {} s: {words}", self.patience.as_secs()));
@@ -295,7 +295,7 @@ impl Run {
         given.map_err(|why| not_shown(format!("--driver {driver}: {why}")))
     }
 
-    /// Waits for a request to one door that was done, with its repetitions; it must have met with so many troubles.
+    /// Waits for a successful request to `path` that took more attempts than the number of injected faults.
     async fn asks(&mut self, from: usize, path: &str, troubles: usize) -> Result<Exchange, Halt> {
         let find = |seen: &[Exchange]| {
             let asked = judge::asked(seen, path);
@@ -304,17 +304,17 @@ impl Run {
         };
         match self.until(find, from).await? {
             Some(Ok((done, count))) if count > troubles => Ok(done),
-            Some(Ok((_, count))) => Err(not_shown(format!("{path} was asked {count} times"))),
+            Some(Ok((_, count))) => Err(not_shown(format!("{path} was requested {count} times"))),
             Some(Err(why)) => Err(failed(why)),
             None => Err(match judge::asked(&self.seen[from..], path).len() {
-                0 => not_shown(format!("{path} was not asked")),
-                count => failed(format!("{path} was asked {count} times and given up")),
+                0 => not_shown(format!("{path} was not requested")),
+                count => failed(format!("{path} was requested {count} times without success")),
             }),
         }
     }
 
     async fn charge(&mut self, from: usize, troubles: &[&str], printer: &mut Printer) -> Passed {
-        self.client.play("asking", json!({ "next": troubles })).await?;
+        self.client.play("request-faults", json!({ "next": troubles })).await?;
         self.bought += 1;
         let (buyer, product) = (&self.buyers[self.bought % self.buyers.len()], &self.product);
         let task = json!({ "task": "charge", "msisdn": buyer, "product_id": product, "quantity": 1 });
@@ -328,7 +328,7 @@ impl Run {
     async fn refund(&mut self, printer: &mut Printer) -> Passed {
         let order = self.own_order().await?;
         let from = self.look().await?;
-        self.client.play("asking", json!({ "next": ["answer_lost"] })).await?;
+        self.client.play("request-faults", json!({ "next": ["answer_lost"] })).await?;
         let task = json!({ "task": "refund", "order_id": order, "amount": PART });
         self.give(task, &format!("refund {PART} of {order}"), printer).await?;
         self.asks(from, &format!("/v1/sp/orders/{order}/refunds"), 1).await?;
@@ -351,7 +351,7 @@ impl Run {
     }
 
     async fn events(&mut self, from: usize, printer: &mut Printer) -> Passed {
-        self.client.play("telling", json!({ "dead": true })).await?;
+        self.client.play("webhook-faults", json!({ "dead": true })).await?;
         let mut orders = Vec::new();
         for _ in 0..UNTOLD {
             orders.push(self.buy().await?);
@@ -359,7 +359,7 @@ impl Run {
         for order in &orders {
             self.comes_to(order, "delivering").await?;
         }
-        let words = "read by number what the SP was not told";
+        let words = "read the missed events by sequence number";
         self.give(json!({ "task": "read_events" }), words, printer).await?;
         let read = self.until(|seen| judge::read(seen, &orders).transpose(), from).await?;
         self.calm().await?;

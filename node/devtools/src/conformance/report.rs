@@ -9,12 +9,12 @@ use super::cases::{Case, Level};
 use super::play::Verdict;
 use crate::command_line::{Failure, pad};
 
-/// Columns of a case's name.
+/// Width of the case id column.
 const ID_COLUMNS: usize = 26;
-/// Characters of what was seen that are shown at most.
+/// Maximum length of the evidence, in characters.
 const SEEN_CHARS_MAX: usize = 400;
 
-/// One case and how it went.
+/// One case and its result.
 #[derive(Debug, Clone, Serialize)]
 pub(super) struct Entry {
     id: &'static str,
@@ -44,7 +44,7 @@ impl Entry {
         }
     }
 
-    /// For people.
+    /// Formats the entry for the terminal.
     pub(super) fn line(&self) -> String {
         let should = if self.must() { "" } else { " (should)" };
         format!("  {} {} {}{should}: {}", self.sign(), pad(self.id, ID_COLUMNS), self.title, self.seen)
@@ -61,7 +61,7 @@ pub(super) struct Report {
     pub(super) notice_url: String,
     begun_at: String,
     ended_at: String,
-    /// Everything that must be was seen.
+    /// Whether all mandatory cases passed.
     pub(super) ready: bool,
     cases: Vec<Entry>,
 }
@@ -106,15 +106,15 @@ impl Report {
         self.cases.iter().filter(|case| case.verdict == verdict).count()
     }
 
-    /// In one line.
+    /// Returns a one-line summary.
     pub(super) fn summary(&self) -> String {
         let (all, passed) = (self.cases.len(), self.count("passed"));
         let (failed, not_shown) = (self.count("failed"), self.count("not_shown"));
         let ready = if self.ready { "ready" } else { "not ready" };
-        format!("{ready}: {passed} of {all} cases passed, {failed} failed, {not_shown} not shown")
+        format!("{ready}: {passed} of {all} cases passed, {failed} failed, {not_shown} not observed")
     }
 
-    /// As a page.
+    /// Renders the report as HTML.
     pub(super) fn page(&self) -> Result<String, Failure> {
         self.render().map_err(|error| Failure::start(format!("--html: {error}")))
     }
@@ -138,13 +138,13 @@ mod tests {
     }
 
     #[test]
-    fn ready_is_who_has_shown_everything_that_must_be() {
+    fn ready_requires_all_mandatory_cases() {
         let passed = || Verdict::Passed("seen".into());
         let good = report(|_| passed());
         assert!(good.ready);
-        assert_eq!(good.summary(), "ready: 26 of 26 cases passed, 0 failed, 0 not shown");
+        assert_eq!(good.summary(), "ready: 26 of 26 cases passed, 0 failed, 0 not observed");
         let should = report(|case| if case.level == Level::Should { Verdict::Failed("x".into()) } else { passed() });
-        assert!(should.ready, "what only should be is no bar");
+        assert!(should.ready, "recommended cases do not affect readiness");
         for bad in [Verdict::Failed("x".into()), Verdict::NotShown("x".into())] {
             let one = report(|case| if case.id == "forged-key" { bad.clone() } else { passed() });
             assert!(!one.ready, "{}", one.summary());
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn the_page_shows_every_case_and_means_what_it_shows_literally() {
+    fn html_lists_all_cases_and_escapes_text() {
         let page = report(|_| Verdict::Failed("<script>alert(1)</script>".into())).page().expect("a page");
         for case in CASES {
             assert!(page.contains(case.id) && page.contains(case.title_zh), "{}", case.id);

@@ -54,10 +54,7 @@ pub(crate) async fn prove(stage: &mut Stage<'_>) -> Result<Vec<String>, Failure>
         (format!("{} replicas agree: one digest at one log position in each province", ledgers.replicas), &digests),
         (format!("{wallets} accounts have the expected balance to the fen"), &sight.accounts),
         (format!("{orders} paid orders are final, none is open"), &sight.orders),
-        (
-            format!("{} SMS reached {wallets} subscribers, none missing, none extra", sight.texts_seen),
-            &sight.texts,
-        ),
+        (format!("{} SMS reached {wallets} subscribers, none missing, none extra", sight.texts_seen), &sight.texts),
     ];
     for (proof, wrong) in proofs {
         let printer = stage.printer();

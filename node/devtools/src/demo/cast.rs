@@ -64,7 +64,9 @@ impl Cast {
                 .map(|(msisdn, name)| Person { name, msisdn, home })
                 .collect();
             if people.len() < names.len() {
-                return Err(Failure::usage(format!("--data-dir: all numbers of province {home} are used up; choose a new directory")));
+                return Err(Failure::usage(format!(
+                    "--data-dir: all numbers of province {home} are used up; choose a new directory"
+                )));
             }
             Ok(people)
         };

@@ -51,8 +51,8 @@ pub(super) async fn open(nation: &Nation, file: &Path, printer: &mut Printer) ->
         ready["doors"][&code] = doors;
         let node = nodes[0].context().ok_or_else(|| Failure::start("a node was stopped before it was ready"))?;
         let staffed = staff(&node, &nation.sp_url()).await;
-        (ready["people"][&code], ready["tokens"][&code]) =
-            staffed.map_err(|error| Failure::start(format!("the staff users of {province} were not created: {error}")))?;
+        (ready["people"][&code], ready["tokens"][&code]) = staffed
+            .map_err(|error| Failure::start(format!("the staff users of {province} were not created: {error}")))?;
     }
     printer.line(format!("\nStaff users, their passwords and tokens are in {}.", file.display()));
     printer.line(format!("Certificates are for names like 44.mpss.internal, from {}. Ctrl-C ends it.", ca.display()));

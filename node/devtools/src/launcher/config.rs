@@ -180,7 +180,7 @@ impl Layout {
             values.extend([
                 ("rails.ismp_url", url(Simulator::Ismp, "")),
                 ("rails.bank_address", self.simulator(Simulator::BankHost).to_string()),
-                // The bank tells messages apart by this id and by numbers that each province counts for itself.
+                // The bank distinguishes messages by this id and by numbers that each province counts for itself.
                 ("rails.bank_institution", format!("4802{province}00")),
                 ("rails.bank_terminal", format!("DEMO{province}01")),
                 ("rails.bank_merchant", format!("898{province}0148140001")),

@@ -1,4 +1,4 @@
-//! Test data of the sandbox: one SP with a key and a product, and subscribers whose numbers say what they answer.
+//! Test data of the sandbox: one SP with a key and a product, and subscribers with predefined replies.
 
 use std::collections::BTreeMap;
 
@@ -12,25 +12,25 @@ use crate::command_line::pepper;
 use crate::demo::payout_account;
 use crate::products::put_on_sale;
 
-/// Everybody's payment password.
+/// Payment password of all subscribers.
 pub(super) const PASSWORD: &str = "482913";
-/// Path at which the sandbox takes the nodes' notices.
-pub(super) const NOTICES_PATH: &str = "/sandbox/notices-of-nodes";
+/// Path at which the sandbox receives the nodes' webhooks.
+pub(super) const NOTICES_PATH: &str = "/sandbox/node-webhooks";
 /// Price of the product, in yuan.
 const PRICE: &str = "1.00";
-/// Money of those who have enough, and of those who have not, in yuan.
+/// Initial balances, sufficient and insufficient, in yuan.
 const RICH: &str = "900.00";
 const POOR: &str = "0.10";
 /// Delivery deadline of the product: a day, in ms.
 const DELIVERY_MS: u32 = 86_400_000;
-/// The name of the SP's key.
+/// Name of the SP's key.
 const KEY: &str = "sandbox";
 
-/// Those who answer in one way: what, how many, and what they have.
+/// Groups of subscribers: name, size and initial balance.
 const SUBSCRIBERS: [(&str, usize, &str); 4] =
     [("yes", 4, RICH), ("no", 1, RICH), ("silent", 1, RICH), ("poor", 1, POOR)];
 
-/// The sandbox's province.
+/// Returns the sandbox's province.
 pub(super) fn home() -> ProvinceId {
     ProvinceId::new(44).expect("Guangdong")
 }
@@ -41,13 +41,13 @@ pub(super) struct Cast {
     pub(super) key_id: String,
     pub(super) secret: String,
     pub(super) product: String,
-    /// Numbers by what they answer.
+    /// Phone numbers by group name.
     pub(super) subscribers: BTreeMap<&'static str, Vec<String>>,
     platform_keys: Value,
 }
 
 impl Cast {
-    /// Content of the ready file and of `GET /sandbox`.
+    /// Returns the content of the ready file and of `GET /sandbox`.
     pub(super) fn shown(&self, url: &str, notice_url: &str) -> Value {
         json!({
             "url": url, "notice_url": notice_url, "sp_id": self.sp, "product_id": self.product, "price": PRICE,
@@ -57,7 +57,7 @@ impl Cast {
     }
 }
 
-/// Has everybody come to the province at `nodes`; the sandbox itself is at `url`.
+/// Creates the test data in the province at `nodes`. `url` is the sandbox's own address.
 pub(super) async fn play_in(caller: &Client, nodes: &[String], url: &str) -> Result<Cast, Failure> {
     let done = async |request: Request| must(&request.path, caller.send(nodes, &request).await?);
     let sp = done(endpoints::admit_sp("沙箱商户", &format!("{url}{NOTICES_PATH}"))).await?.text("sp_id").to_owned();
@@ -82,7 +82,7 @@ pub(super) async fn play_in(caller: &Client, nodes: &[String], url: &str) -> Res
     }
     must("the SP's bank account", payout_account::enter(caller, nodes, &sp).await?)?;
     let shown = done(Request::get("/v1/keys")).await?.body;
-    // An SP needs those of notices.
+    // An SP needs only the keys that sign webhooks.
     let platform_keys =
         shown["keys"].as_array().into_iter().flatten().filter(|key| key["status"] != "certifies").cloned().collect();
     Ok(Cast { sp, key_id, secret, product, subscribers, platform_keys })

@@ -1,5 +1,5 @@
-//! Reverse proxy for the SP's requests: forwarded to a node, unless a fault is played. Everything that is not of SPs is
-//! passed on as it is, so that the front is the platform to whoever tries it.
+//! Reverse proxy that forwards the SP's requests to a node and injects faults. Requests to other APIs are forwarded
+//! unchanged.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
@@ -17,11 +17,11 @@ use super::Sandbox;
 use super::seen::{Direction, Exchange, answer_of};
 use crate::command_line::Failure;
 
-/// Largest request, in bytes; nodes have narrower bounds of their own.
+/// Maximum request size in bytes. Nodes enforce lower limits.
 const BODY_BYTES_MAX: usize = 64 << 20;
 /// Timeout of a forwarded request, longer than any `Prefer: wait`.
 const PATIENCE: Duration = Duration::from_secs(90);
-/// The doors at which faults are played.
+/// Path prefix of the endpoints where faults are injected.
 const SP_DOORS: &str = "/v1/sp/";
 /// Hop-by-hop headers, which are not forwarded.
 const HOP_BY_HOP: [HeaderName; 5] = [
@@ -29,19 +29,19 @@ const HOP_BY_HOP: [HeaderName; 5] = [
     header::TRANSFER_ENCODING,
     header::UPGRADE,
     header::TE,
-    // It is written anew.
+    // Recomputed for the forwarded message.
     header::CONTENT_LENGTH,
 ];
 
-/// The nodes, any of which may be asked.
+/// The upstream nodes.
 pub(super) struct Nodes {
     client: reqwest::Client,
     urls: Vec<String>,
-    /// Index of the node that answered last.
+    /// Index of the node that responded last.
     last: AtomicUsize,
 }
 
-/// An answer, whole.
+/// A buffered response.
 struct Answered {
     status: StatusCode,
     headers: HeaderMap,
@@ -54,7 +54,7 @@ impl Nodes {
         Ok(Self { client, urls: urls.to_vec(), last: AtomicUsize::new(0) })
     }
 
-    /// Asks the node that has answered last; the next one when nobody is there.
+    /// Sends a request to the node that responded last, and fails over if the connection is refused.
     async fn ask(&self, parts: &Parts, body: &Bytes) -> Result<Answered, Problem> {
         let target = parts.uri.path_and_query().map_or("/", |target| target.as_str());
         let headers = passed_on(&parts.headers);
@@ -99,7 +99,7 @@ impl Answered {
     }
 }
 
-/// Everything that is not the sandbox's own.
+/// Handles every path that is not a sandbox endpoint.
 pub(super) async fn pass(State(sandbox): State<Sandbox>, request: Request) -> Response {
     let (parts, body) = request.into_parts();
     let Ok(body) = axum::body::to_bytes(body, BODY_BYTES_MAX).await else {
@@ -134,14 +134,15 @@ pub(super) async fn pass(State(sandbox): State<Sandbox>, request: Request) -> Re
 }
 
 impl Sandbox {
-    /// What comes of a request of the SP's, and what was played: in the words that nodes have for it.
+    /// Forwards an SP's request and returns the response and the name of the injected fault. Faults produce the same
+    /// problem documents as a node would.
     async fn play(&self, parts: &Parts, body: &Bytes) -> (Result<Answered, Problem>, &'static str) {
         let fate = self.asking.fate();
         if fate.lost {
-            return (Err(Problem::detailed(EdgeCode::Unavailable, "lost, by the sandbox")), "lost");
+            return (Err(Problem::detailed(EdgeCode::Unavailable, "sandbox fault: request lost")), "lost");
         }
         if fate.refused.is_some() {
-            return (Err(Problem::detailed(EdgeCode::TooManyRequests, "refused, by the sandbox")), "refused");
+            return (Err(Problem::detailed(EdgeCode::TooManyRequests, "sandbox fault: request refused")), "refused");
         }
         let answered = self.front.ask(parts, body).await;
         if fate.after_ms > 0 {
@@ -152,9 +153,9 @@ impl Sandbox {
             let _ = self.crash.send(());
         }
         match fate {
-            _ if fate.crash => (Err(Problem::detailed(EdgeCode::OutcomeUnknown, "a crash, by the sandbox")), "crash"),
+            _ if fate.crash => (Err(Problem::detailed(EdgeCode::OutcomeUnknown, "sandbox fault: node crash")), "crash"),
             _ if fate.answer_lost => {
-                (Err(Problem::detailed(EdgeCode::OutcomeUnknown, "the answer lost, by the sandbox")), "answer_lost")
+                (Err(Problem::detailed(EdgeCode::OutcomeUnknown, "sandbox fault: response lost")), "answer_lost")
             }
             _ if fate.after_ms > 0 => (answered, "late"),
             _ => (answered, ""),
@@ -172,7 +173,7 @@ fn text(headers: &HeaderMap, name: &str) -> String {
     headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default().to_owned()
 }
 
-/// A parameter of the signature as it is written, whether or not the signature is right.
+/// Returns a parameter of the `Signature-Input` header without verifying the signature.
 fn parameter(headers: &HeaderMap, name: &str) -> String {
     let input = text(headers, SIGNATURE_INPUT);
     let behind = input.split_once(&format!(";{name}=\"")).map(|(_, behind)| behind);
@@ -186,7 +187,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parameters_are_read_of_whatever_is_signed() {
+    fn signature_parameters_are_extracted() {
         let mut headers = HeaderMap::new();
         assert_eq!(parameter(&headers, "nonce"), "");
         let input = r#"sig=("@method" "@path");created=1;keyid="S1/a";alg="ed25519";nonce="n-1""#;
@@ -196,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn what_belongs_to_one_connection_is_not_passed_on() {
+    fn hop_by_hop_headers_are_removed() {
         let mut headers = HeaderMap::new();
         for name in [header::CONNECTION, header::CONTENT_LENGTH, header::HOST] {
             headers.insert(name, HeaderValue::from_static("1"));

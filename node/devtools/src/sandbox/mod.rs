@@ -1,14 +1,12 @@
-//! `mpss sandbox`: a province of three real nodes for an SP to try its software against, with everything that goes wrong
-//! once a year going wrong at will.
+//! `mpss sandbox`: a province of three real nodes against which an SP tests its software, with fault injection.
 //!
 //! ```text
-//!  SP ─signed─▶ front ─────────────────────▶ any node         front    what the SP asks, and its faults
-//!  SP ◀─signed─ teller ◀─ the nodes' outbox                   teller   what it is told, truly or not
-//!  subscribers ◀─ SMS centre ◀─ the nodes' outbox             subscribers   who answers what, by number
-//!              ─words─▶ any node                              seen     what went past
+//!  SP ──signed requests──▶ request proxy ──▶ any node
+//!  SP ◀─signed webhooks─── webhook relay ◀── the nodes' outbox
+//!  simulated subscribers ◀──▶ SMSC simulator ◀──▶ nodes
 //! ```
 //!
-//! The nodes are those that operators deploy; whatever is played is played between them and the SP.
+//! The nodes are unmodified. Faults are injected by the proxy and the relay, which also record the traffic.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -44,20 +42,20 @@ use teller::Teller;
 /// Shared state of the sandbox proxy. Cheap to clone.
 #[derive(Clone)]
 struct Sandbox {
-    /// Faults played on the SP's requests.
+    /// Faults injected into the SP's requests.
     asking: Arc<Temper>,
-    /// Faults played on notices to the SP.
+    /// Faults injected into webhooks.
     telling: Arc<Temper>,
     seen: Seen,
     front: Arc<front::Nodes>,
     teller: Arc<Teller>,
     subscribers: Subscribers,
     cast: Arc<Mutex<Value>>,
-    /// Has the leading replica killed and started again.
+    /// Requests that the leader be killed and restarted.
     crash: mpsc::UnboundedSender<()>,
 }
 
-/// Carries out `mpss sandbox`.
+/// Runs `mpss sandbox`.
 pub(crate) fn run(arguments: &SandboxArguments, printer: &mut Printer) -> Result<(), Failure> {
     let mut folder = DataDir::open(None, "sandbox")?;
     folder.start_logs(&arguments.log)?;
@@ -128,23 +126,23 @@ impl Sandbox {
         Router::new()
             .route("/sandbox", get(show))
             .route("/sandbox/sp", put(set_sp))
-            .route("/sandbox/seen", get(seen::list))
+            .route("/sandbox/traffic", get(seen::list))
             .route("/sandbox/notices", post(teller::tell_again))
             .route(cast::NOTICES_PATH, post(teller::take))
             .route("/sandbox/subscribers/{msisdn}", put(subscribers::behave))
             .fallback(front::pass)
             .layer(axum::extract::DefaultBodyLimit::disable())
             .with_state(self.clone())
-            .merge(self.asking.router("/sandbox/asking"))
-            .merge(self.telling.router("/sandbox/telling"))
+            .merge(self.asking.router("/sandbox/request-faults"))
+            .merge(self.telling.router("/sandbox/webhook-faults"))
     }
 }
 
 async fn show(State(sandbox): State<Sandbox>) -> Json<Value> {
     let mut shown = sandbox.cast.lock().clone();
-    shown["asking"] = json!(sandbox.asking.manner());
-    shown["telling"] = json!(sandbox.telling.manner());
-    shown["last_seen"] = json!(sandbox.seen.last());
+    shown["request_faults"] = json!(sandbox.asking.manner());
+    shown["webhook_faults"] = json!(sandbox.telling.manner());
+    shown["last_exchange"] = json!(sandbox.seen.last());
     Json(shown)
 }
 
@@ -154,7 +152,7 @@ struct Sp {
     notice_url: String,
 }
 
-/// Sets the URL that notices are posted to.
+/// Sets the SP's webhook URL.
 async fn set_sp(State(sandbox): State<Sandbox>, Json(sp): Json<Sp>) -> Json<Value> {
     sandbox.teller.tell_at(&sp.notice_url);
     let mut cast = sandbox.cast.lock();
@@ -165,12 +163,12 @@ async fn set_sp(State(sandbox): State<Sandbox>, Json(sp): Json<Sp>) -> Json<Valu
 fn introduce(cast: &Cast, url: &str, notice_url: &str, nation: &Nation, printer: &mut Printer) {
     printer.heading("沙箱 Sandbox: a province of three replicas, for one SP");
     for (name, value) in [
-        ("the platform, for the SP", url),
-        ("the SP is told at", notice_url),
-        ("the SP's id", &cast.sp),
+        ("platform URL", url),
+        ("webhook URL", notice_url),
+        ("SP id", &cast.sp),
         ("keyid (hmac-sha256)", &cast.key_id),
         ("secret, hex", &cast.secret),
-        ("its product, 1.00 yuan", &cast.product),
+        ("product, 1.00 yuan", &cast.product),
         ("simulated SP", &nation.sp_url()),
         ("clock and nodes", &nation.simulators()["clock"]),
     ] {
@@ -179,14 +177,14 @@ fn introduce(cast: &Cast, url: &str, notice_url: &str, nation: &Nation, printer:
     for (answer, numbers) in &cast.subscribers {
         printer.line(format!("  {:<26} {}", format!("subscriber: {answer}"), numbers.join("  ")));
     }
-    printer.line(format!("  {:<26} {}", "their payment password", cast::PASSWORD));
+    printer.line(format!("  {:<26} {}", "payment password", cast::PASSWORD));
     printer.heading("Try it");
     printer.line(format!("  curl {url}/sandbox"));
-    printer.line(format!("  curl {url}/sandbox/seen"));
-    for (what, body) in [("asking", "{\"next\": [\"answer_lost\"]}"), ("telling", "{\"dead\": true}")] {
+    printer.line(format!("  curl {url}/sandbox/traffic"));
+    for (what, body) in [("request-faults", "{\"next\": [\"answer_lost\"]}"), ("webhook-faults", "{\"dead\": true}")] {
         let json = "-H 'content-type: application/json'";
         printer.line(format!("  curl -X PUT {url}/sandbox/{what} {json} -d '{body}'"));
     }
     printer.line(format!("  mpss sp-conformance --sandbox {url}"));
-    printer.line("\nnothing is kept; Ctrl-C ends it");
+    printer.line("\nno data is kept; press Ctrl-C to stop");
 }

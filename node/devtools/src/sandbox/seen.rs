@@ -1,4 +1,4 @@
-//! Traffic log of the sandbox: exchanges with the SP, the newest of them.
+//! Traffic log of the sandbox: the most recent exchanges with the SP.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -13,25 +13,25 @@ use serde_json::{Value, json};
 
 use super::Sandbox;
 
-/// Exchanges that are remembered.
+/// Capacity of the log.
 const SEEN_MAX: usize = 2_000;
-/// Longest answer that is shown, in bytes.
+/// Maximum size of a recorded response body, in bytes.
 const ANSWER_BYTES_MAX: usize = 64 << 10;
 
 /// Direction of an exchange.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Direction {
-    /// The SP asked the platform.
+    /// A request from the SP to the platform.
     Asked,
-    /// The platform told the SP.
+    /// A webhook from the platform to the SP.
     Told,
 }
 
-/// A request and its answer.
+/// A request and its response.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Exchange {
-    /// 1, 2, 3 … in the order of the answers.
+    /// Sequence number, from 1, in order of completion.
     #[serde(default)]
     pub(crate) number: u64,
     /// Time of the response, in ms since 1970.
@@ -43,27 +43,27 @@ pub(crate) struct Exchange {
     pub(crate) target: String,
     /// `Idempotency-Key`; empty without one.
     pub(crate) request_id: String,
-    /// The parameter of the signature; empty without one.
+    /// The signature's `keyid` parameter; empty without one.
     pub(crate) key_id: String,
-    /// The parameter of the signature; empty without one.
+    /// The signature's `nonce` parameter; empty without one.
     pub(crate) nonce: String,
     /// SHA-256 of the body, hex.
     pub(crate) digest: String,
-    /// Notices: type and order.
+    /// Kind and order id of each webhook in the request.
     #[serde(default)]
     pub(crate) notices: Vec<(String, String)>,
-    /// Fault that was played; empty without one.
+    /// Injected fault; empty without one.
     pub(crate) played: String,
     /// HTTP status of the response; 0 without one.
     pub(crate) status: u16,
-    /// The JSON that was answered; null when it is none, or too long.
+    /// Response body; null if it is not JSON or is too long.
     pub(crate) answer: Value,
-    /// From request to answer, in ms.
+    /// Latency in ms.
     pub(crate) took_ms: u64,
 }
 
 impl Exchange {
-    /// Orders that the SP has accepted with this answer.
+    /// Returns `true` if the SP's response accepts `order`.
     pub(crate) fn accepts(&self, order: &str) -> bool {
         let answers = self.answer["answers"].as_array();
         let of_order = |answer: &&Value| answer["order_id"] == order;
@@ -74,14 +74,14 @@ impl Exchange {
             })
     }
 
-    /// The platform has told the SP this of this order.
+    /// Returns `true` if the request carries a webhook of `kind` about `order`.
     pub(crate) fn tells(&self, kind: &str, order: &str) -> bool {
         let named = |(a, b): &(String, String)| a == kind && b == order;
         self.direction == Direction::Told && self.notices.iter().any(named)
     }
 }
 
-/// An answer as it is shown.
+/// Parses a response body for the log.
 pub(super) fn answer_of(bytes: &[u8]) -> Value {
     if bytes.len() > ANSWER_BYTES_MAX {
         return Value::Null;
@@ -104,7 +104,7 @@ impl Seen {
         Self::default()
     }
 
-    /// The number of the last exchange; 0 before the first.
+    /// Returns the number of the last exchange, or 0.
     pub(super) fn last(&self) -> u64 {
         self.0.lock().last
     }
@@ -127,7 +127,7 @@ pub(super) struct After {
     after: u64,
 }
 
-/// Exchanges numbered above `after`.
+/// Lists the exchanges numbered above `after`.
 pub(super) async fn list(State(sandbox): State<Sandbox>, Query(After { after }): Query<After>) -> Json<Value> {
     let inner = sandbox.seen.0.lock();
     let newer: Vec<_> = inner.exchanges.iter().filter(|exchange| exchange.number > after).collect();
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_oldest_goes_first_and_numbers_go_on() {
+    async fn full_log_drops_oldest_exchange() {
         let seen = Seen::new();
         for number in 0..=SEEN_MAX as u64 {
             seen.note(told(&number.to_string(), 200, Value::Null));
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn an_order_is_accepted_by_one_word_about_it_and_by_no_other() {
+    fn order_is_accepted_only_if_all_its_results_accept() {
         let answers = |results: &[(&str, &str)]| {
             let each = |(order, result): &(&str, &str)| json!({ "order_id": order, "result": result });
             json!({ "answers": results.iter().map(each).collect::<Vec<_>>() })

@@ -1,4 +1,4 @@
-//! Settings of the sandbox's nodes, besides the defaults.
+//! Settings of the sandbox's nodes that differ from the defaults.
 
 use std::path::Path;
 
@@ -21,7 +21,7 @@ pub(super) fn plan(starts_at: Option<LogTime>) -> Plan {
         .set(format!("sp.published_key = \"{}\"", pepper()))
 }
 
-/// The key that signs notices, and the one that is only shown.
+/// Returns the signers for the active webhook key and for the published next key.
 pub(super) fn signers(config: &Path) -> Result<[Signer; 2], Failure> {
     let settings = Settings::load(Some(config), []);
     let mut sp = settings.map_err(|error| Failure::start(error.to_string()))?.sp;
@@ -32,5 +32,5 @@ pub(super) fn signers(config: &Path) -> Result<[Signer; 2], Failure> {
 
 fn signer(sp: &SpSettings) -> Result<Signer, Failure> {
     let signer = platform_keys::signer(sp).ok().flatten();
-    signer.ok_or_else(|| Failure::start("a key of the sandbox is none; start it again"))
+    signer.ok_or_else(|| Failure::start("a generated webhook key is invalid; restart the sandbox"))
 }

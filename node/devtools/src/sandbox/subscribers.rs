@@ -13,11 +13,11 @@ use serde::{Deserialize, Serialize};
 use super::Sandbox;
 use super::cast::Cast;
 
-/// Longest time that somebody takes, in ms.
+/// Maximum reply delay, in ms.
 const AFTER_MS_MAX: u64 = 600_000;
 /// Most attempts to deliver a subscriber's reply.
 const TRIES_MAX: u32 = 100;
-/// Pause before that.
+/// Delay between delivery attempts.
 const PAUSE: Duration = Duration::from_millis(250);
 /// A subscriber's reply to a purchase confirmation.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,17 +34,17 @@ enum Answers {
 #[serde(deny_unknown_fields)]
 pub(super) struct Behaviour {
     answers: Answers,
-    /// After so many ms.
+    /// Reply delay in ms.
     #[serde(default)]
     after_ms: u64,
 }
 
-/// Everybody. Cheap to clone.
+/// Behaviour by phone number. Cheap to clone.
 #[derive(Clone)]
 pub(super) struct Subscribers(Arc<Mutex<BTreeMap<String, Behaviour>>>);
 
 impl Subscribers {
-    /// Those of this cast; whoever is asked and is not among them says yes.
+    /// Creates the behaviours of the sandbox's subscribers. Any other number confirms.
     pub(super) fn of(cast: &Cast) -> Self {
         let all = cast.subscribers.iter().flat_map(|(name, numbers)| {
             let answers = match *name {
@@ -57,7 +57,7 @@ impl Subscribers {
         Self(Arc::new(Mutex::new(all.collect())))
     }
 
-    /// Answers every text that asks, until the SMS centre is gone.
+    /// Replies to every confirmation request until the SMSC simulator stops.
     pub(super) async fn answer(self, sms: SmsSimulator) {
         let mut texts = sms.listen();
         while let Some(text) = texts.recv().await {

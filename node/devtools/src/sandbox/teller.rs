@@ -1,5 +1,5 @@
-//! Delivers notices to the SP: signed anew for its own address, since what the nodes have signed was for the sandbox;
-//! and, when a tester wants it, with an invalid signature.
+//! Relays webhooks to the SP. The nodes sign them for the sandbox's URL, so the relay signs them again for the SP's
+//! URL. On request it sends invalid signatures.
 
 use std::time::{Duration, Instant};
 
@@ -22,44 +22,44 @@ use super::Sandbox;
 use super::seen::{Direction, Exchange, Seen, answer_of};
 use crate::command_line::{Failure, told};
 
-/// Orders whose last notice is remembered.
+/// Number of orders whose last webhook is stored.
 const NOTICES_MAX: usize = 10_000;
-/// Timeout of a notice, the nodes' default.
+/// Webhook timeout, equal to the nodes' default.
 const PATIENCE: Duration = Duration::from_secs(5);
 /// Components that the signature covers (RFC 9421).
 const COVERED: [&str; 4] = ["@method", "@target-uri", "content-type", CONTENT_DIGEST];
-/// Another address, that nothing is ever sent to.
+/// A different target URL, used only in signatures.
 const ELSEWHERE: &str = "https://elsewhere.example/notices";
 /// A key that the platform does not have.
 const UNKNOWN_KEY: &str = "mpss-0000000000000000";
 
-/// Fault played on a notice.
+/// Variant in which a webhook is sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Manner {
-    /// As it was told before, with a new signature.
+    /// Unchanged, with a new signature.
     Again,
-    /// With a member that no notice has today.
+    /// With an additional, unknown JSON member.
     MoreMembers,
-    /// Signed with the key that is published and does not sign yet.
+    /// Signed with the published key that is not active yet.
     NextKey,
     /// Not signed.
     Unsigned,
-    /// Another body than the one that was signed.
+    /// The body differs from the signed one.
     OtherBody,
-    /// Signed with another key under the name of the platform's.
+    /// Signed with a foreign key under the platform's key id.
     OtherKey,
-    /// Signed with another key under its own name.
+    /// Signed with a foreign key under an unknown key id.
     UnknownKey,
-    /// Signed long ago.
+    /// The signature has expired.
     Old,
-    /// Signed for another address.
+    /// Signed for a different URL.
     OtherTarget,
-    /// The digest is there and not signed.
+    /// The signature does not cover the digest.
     DigestNotCovered,
-    /// There is no digest.
+    /// The digest is missing.
     NoDigest,
-    /// The very same request twice; the second is shown.
+    /// The identical request is sent twice; the second response is reported.
     Replayed,
 }
 
@@ -69,14 +69,14 @@ struct Told {
     body: Bytes,
 }
 
-/// Tells the SP.
+/// Signs webhooks and posts them to the SP.
 pub(super) struct Teller {
     client: reqwest::Client,
     notice_url: Mutex<String>,
     signs: Signer,
     published: Signer,
     seen: Seen,
-    /// The last notice of each order.
+    /// The last webhook of each order.
     notices: Mutex<Remembered<Value>>,
 }
 
@@ -85,23 +85,23 @@ impl Teller {
         let refused = |why: String| Failure::usage(format!("--notice-url {notice_url}: {why}"));
         let url = Url::parse(notice_url).map_err(|error| refused(error.to_string()))?;
         if !matches!(url.scheme(), "http" | "https") || url.host_str().is_none() {
-            return Err(refused("http://host:port/path, or https".to_owned()));
+            return Err(refused("expected an http or https URL".to_owned()));
         }
         let client = mpss_gateways::client(PATIENCE).map_err(|error| Failure::start(error.to_string()))?;
         let notices = Mutex::new(Remembered::new(NOTICES_MAX));
         Ok(Self { client, notice_url: Mutex::new(notice_url.to_owned()), signs, published, seen, notices })
     }
 
-    /// Sets the URL that notices are posted to.
+    /// Sets the SP's webhook URL.
     pub(super) fn tell_at(&self, notice_url: &str) {
         notice_url.clone_into(&mut self.notice_url.lock());
     }
 
-    /// Tells the SP what is in this body, and notes how that went.
+    /// Posts `body` to the SP and records the exchange.
     async fn tell(&self, body: &Bytes, manner: Manner, played: &str) -> Told {
         let url = self.notice_url.lock().clone();
         let Ok(parsed) = Url::parse(&url) else {
-            return Told { status: 0, body: Bytes::from_static(b"notice_url is none") };
+            return Told { status: 0, body: Bytes::from_static(b"notice_url is invalid") };
         };
         let (headers, sent) = self.dressed(&parsed, body, manner);
         let mut told = self.post(&parsed, &headers, &sent, played).await;
@@ -141,7 +141,7 @@ impl Teller {
         told
     }
 
-    /// The headers and the body that go out in this manner.
+    /// Returns the headers and the body of a webhook in the given variant.
     fn dressed(&self, url: &Url, body: &Bytes, manner: Manner) -> (HeaderMap, Bytes) {
         let now_s = TokioClock::new().wall_ms() / 1_000;
         let mut signature = Signature::draw(now_s, &OsRandom);
@@ -182,7 +182,7 @@ impl Teller {
         headers.extend(signed);
         let mut sent = body.to_vec();
         if manner == Manner::OtherBody {
-            // Still the same JSON to whoever does not look at the bytes.
+            // The JSON value is unchanged; only the bytes differ.
             sent.push(b' ');
         }
         (headers, Bytes::from(sent))
@@ -190,11 +190,11 @@ impl Teller {
 }
 
 fn silent(error: &reqwest::Error) -> Told {
-    let why = json!({ "no_answer": told(error) });
+    let why = json!({ "no_response": told(error) });
     Told { status: 0, body: Bytes::from(why.to_string()) }
 }
 
-/// Somebody with a key of the right kind, who is not the platform.
+/// Returns a signer with a random key.
 fn stranger(key_id: &str) -> Signer {
     let mut bytes = [0; 32];
     OsRandom.fill(&mut bytes);
@@ -202,7 +202,7 @@ fn stranger(key_id: &str) -> Signer {
     Signer { key_id: key_id.to_owned(), key: key.expect("any 32 bytes are a key of Ed25519") }
 }
 
-/// Kinds and orders of the notices in a body.
+/// Returns the kind and order id of each webhook in `body`.
 fn notices_in(body: &[u8]) -> Vec<(String, String)> {
     let parsed: Value = serde_json::from_slice(body).unwrap_or_default();
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
@@ -210,7 +210,7 @@ fn notices_in(body: &[u8]) -> Vec<(String, String)> {
     notices.iter().map(|notice| (text(&notice["kind"]), text(&notice["order_id"]))).collect()
 }
 
-/// What nodes bring. To them the sandbox is the SP, so they hear what it answers, or that nobody has answered.
+/// Receives webhooks from the nodes, relays them, and returns the SP's response.
 pub(super) async fn take(State(sandbox): State<Sandbox>, body: Bytes) -> Response {
     let fate = sandbox.telling.fate();
     if fate.lost || fate.refused.is_some() {
@@ -247,7 +247,7 @@ pub(super) async fn take(State(sandbox): State<Sandbox>, body: Bytes) -> Respons
     (status, [(header::CONTENT_TYPE, "application/json")], told.body).into_response()
 }
 
-/// A notice to repeat.
+/// Request to resend webhooks.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Errand {
@@ -256,16 +256,16 @@ pub(super) struct Errand {
     manner: Manner,
 }
 
-/// Tells the SP the last notices of these orders in some manner, and shows what it answered.
+/// Resends the last webhook of each order in the given variant and returns the SP's response.
 pub(super) async fn tell_again(State(sandbox): State<Sandbox>, Json(errand): Json<Errand>) -> Response {
     let teller = &sandbox.teller;
     let mut notices = Vec::new();
     for order in &errand.orders {
         let Some(mut notice) = teller.notices.lock().get(order).cloned() else {
-            return (StatusCode::NOT_FOUND, format!("the SP was told nothing of {order}")).into_response();
+            return (StatusCode::NOT_FOUND, format!("no webhook was sent for {order}")).into_response();
         };
         if errand.manner == Manner::MoreMembers {
-            notice["of_a_later_version"] = json!({ "what": ["nobody", "knows", 1] });
+            notice["future_member"] = json!({ "values": ["a", "b", 1] });
         }
         notices.push(notice);
     }

@@ -1,4 +1,4 @@
-//! Wrong requests sent one after the other, and how an answer is not what it must be.
+//! Sends invalid requests and checks the responses.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -8,7 +8,7 @@ use super::raw_http::{Connection, RawAnswer};
 
 use super::wrong::{Must, Wrong};
 
-/// Difference between an answer and what is required, if any.
+/// Describes how a response violates `must`, if it does.
 fn differs(answer: &RawAnswer, must: &Must) -> Option<String> {
     let body = answer.json();
     let is = format!("{} {}", answer.status, String::from_utf8_lossy(&answer.body));
@@ -40,7 +40,7 @@ fn differs(answer: &RawAnswer, must: &Must) -> Option<String> {
     match (&must.field, body["field"].as_str()) {
         (None, _) => None,
         (Some(_), None) => complaint("no field"),
-        // Any field will do: the caller made it up.
+        // Any field name is accepted, because the request invented it.
         (Some(field), Some(_)) if field.is_empty() => None,
         (Some(field), Some(told))
             if told == field || told.starts_with(&format!("{field}[")) || told.starts_with(&format!("{field}.")) =>
@@ -51,21 +51,21 @@ fn differs(answer: &RawAnswer, must: &Must) -> Option<String> {
     }
 }
 
-/// Sends the requests one after the other, on a connection for as long as the node keeps it.
+/// Sends the requests in sequence, reusing the connection while the node keeps it open, and returns the violations.
 pub(crate) async fn lane(address: SocketAddr, asks: Vec<Wrong>, tally: &Mutex<BTreeMap<String, usize>>) -> Vec<String> {
     let mut complaints = Vec::new();
-    let mut connection = Connection::open(address).await.expect("the node takes connections");
+    let mut connection = Connection::open(address).await.expect("the node accepts connections");
     for ask in asks {
         connection.send(&ask.bytes).await;
         let mut answer = connection.answer().await;
         if answer.is_none() {
-            // The node may close a connection after an answer; then the next request needs a new one.
-            connection = Connection::open(address).await.expect("the node takes connections");
+            // The node may close a connection after a response.
+            connection = Connection::open(address).await.expect("the node accepts connections");
             connection.send(&ask.bytes).await;
             answer = connection.answer().await;
         }
         let Some(answer) = answer else {
-            complaints.push(format!("{}: no answer", ask.what));
+            complaints.push(format!("{}: no response", ask.what));
             continue;
         };
         *tally
@@ -75,7 +75,7 @@ pub(crate) async fn lane(address: SocketAddr, asks: Vec<Wrong>, tally: &Mutex<BT
             .or_default() += 1;
         complaints.extend(differs(&answer, &ask.must).map(|complaint| format!("{}: {complaint}", ask.what)));
         if answer.header("connection") == Some("close") {
-            connection = Connection::open(address).await.expect("the node takes connections");
+            connection = Connection::open(address).await.expect("the node accepts connections");
         }
     }
     complaints

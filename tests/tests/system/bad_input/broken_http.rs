@@ -11,7 +11,7 @@ use mpss_tests::trade::Trade;
 
 use super::wrong::request;
 
-/// What breaks HTTP itself is answered with a 4xx or ended, never left hanging.
+/// Checks that malformed HTTP gets a 4xx response or a closed connection, and never hangs.
 pub(crate) async fn broken_http(trade: Trade<'_>) {
     let country = trade.country;
     let node = &country.nodes_of("44")[0];
@@ -44,7 +44,7 @@ pub(crate) async fn broken_http(trade: Trade<'_>) {
             format!("{order}transfer-encoding: chunked\r\n\r\nzz\r\n{{}}\r\n0\r\n\r\n").into_bytes(),
         ),
         (
-            "a chunk past all bounds".into(),
+            "a chunk of excessive size".into(),
             format!("{order}transfer-encoding: chunked\r\n\r\nffffffffffffffff\r\n{{}}").into_bytes(),
         ),
         ("unknown coding".into(), format!("{order}transfer-encoding: gzip\r\n\r\n{{}}").into_bytes()),
@@ -57,10 +57,10 @@ pub(crate) async fn broken_http(trade: Trade<'_>) {
         ("a body that ends early".into(), format!("{order}content-length: 500\r\n\r\n{{\"msisdn\":").into_bytes()),
     ]
     .into();
-    // One byte more than nothing: whoever says nothing at all is merely idle.
+    // At least one byte: a client that sends nothing is merely idle.
     pieces.extend((0..200).map(|number| (format!("noise {number}"), [vec![b'~'], seeded.bytes(400)].concat())));
     let alone = pieces.iter().map(|(what, bytes)| async move {
-        let mut connection = Connection::open(node.public).await.expect("the node takes connections");
+        let mut connection = Connection::open(node.public).await.expect("the node accepts connections");
         connection.send(bytes).await;
         let answer = connection.answer().await?;
         (!(400..500).contains(&answer.status)).then(|| format!("{what}: {}", answer.status))
@@ -68,17 +68,17 @@ pub(crate) async fn broken_http(trade: Trade<'_>) {
     let complaints: Vec<_> = join_all(alone).await.into_iter().flatten().collect();
     assert!(complaints.is_empty(), "{}", complaints.join("\n"));
 
-    // Garbage behind a good request does not spoil the good one.
+    // Garbage after a valid request does not affect that request.
     for (what, bytes) in &pieces {
-        let mut connection = Connection::open(node.public).await.expect("the node takes connections");
+        let mut connection = Connection::open(node.public).await.expect("the node accepts connections");
         let good = request("GET", "/healthz", &[], b"");
         connection.send(&[good, bytes.clone()].concat()).await;
         let first = connection.answer().await;
-        assert_eq!(first.map(|answer| answer.status), Some(200), "{what} behind a good request");
+        assert_eq!(first.map(|answer| answer.status), Some(200), "{what} after a valid request");
     }
 
-    // Many good and wrong requests in one go are answered in their order.
-    let mut connection = Connection::open(node.public).await.expect("the node takes connections");
+    // Pipelined valid and invalid requests get their responses in order.
+    let mut connection = Connection::open(node.public).await.expect("the node accepts connections");
     let mut all = Vec::new();
     for number in 0..100 {
         let path = if number % 2 == 0 { "/healthz" } else { "/nowhere" };
@@ -86,20 +86,20 @@ pub(crate) async fn broken_http(trade: Trade<'_>) {
     }
     connection.send(&all).await;
     for number in 0..100 {
-        let answer = connection.answer().await.expect("an answer for each");
+        let answer = connection.answer().await.expect("a response to each");
         assert_eq!(answer.status, if number % 2 == 0 { 200 } else { 404 }, "in order");
     }
     slow(node.public, order).await;
     let after = trade.must("44", &Request::get("/v1/trial-balance")).await.body["accounts"].clone();
-    assert_eq!(after, books, "something moved");
-    assert!(node.process.runs() && node.process.pid() == pid, "the node ended");
+    assert_eq!(after, books, "the state changed");
+    assert!(node.process.runs() && node.process.pid() == pid, "the node exited");
     assert!(!node.process.log().contains("panicked"), "a panic:\n{}", node.process.log_tail());
 }
 
-/// Callers that send their headers or body drop by drop are sent away, and hold nobody up.
+/// Checks that clients with incomplete headers or bodies are disconnected and do not block others.
 async fn slow(address: SocketAddr, order: &str) {
     let drip = async |begin: Vec<u8>| {
-        let mut connection = Connection::open(address).await.expect("the node takes connections");
+        let mut connection = Connection::open(address).await.expect("the node accepts connections");
         connection.send(&begin).await;
         // Panics if the node neither responds nor closes the connection.
         if let Some(answer) = connection.answer().await {
@@ -116,9 +116,9 @@ async fn slow(address: SocketAddr, order: &str) {
     });
     let others = async {
         for _ in 0..50 {
-            let mut connection = Connection::open(address).await.expect("the node takes connections");
+            let mut connection = Connection::open(address).await.expect("the node accepts connections");
             connection.send(&request("GET", "/healthz", &[], b"")).await;
-            assert_eq!(connection.answer().await.expect("an answer").status, 200);
+            assert_eq!(connection.answer().await.expect("a response").status, 200);
         }
     };
     tokio::join!(join_all(dripping), others);

@@ -1,11 +1,11 @@
-//! The requests that would be understood: each with its fields, what they may hold, and a good value.
+//! Valid request templates, with the kind and a valid value of each field.
 
 use mpss_tests::trade::PASSWORD;
 use serde_json::{Value, json};
 
 use super::place::Place;
 
-/// What a field may hold, and so how it can be wrong.
+/// Kind of a field, which determines its invalid values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
     Msisdn,
@@ -19,7 +19,7 @@ pub(crate) enum Kind {
     Number,
 }
 
-/// A field of a request: name, what it may hold, whether it must be there, a good value.
+/// A field of a request template.
 #[derive(Debug, Clone)]
 pub(crate) struct Field {
     pub(crate) name: &'static str,
@@ -28,7 +28,7 @@ pub(crate) struct Field {
     pub(crate) good: Value,
 }
 
-/// A request that would be understood.
+/// A valid request template.
 #[derive(Debug, Clone)]
 pub(crate) struct Form {
     pub(crate) method: &'static str,
@@ -113,7 +113,7 @@ pub(crate) fn forms(place: &Place) -> Vec<Form> {
                 field("product_id", Kind::Id, true, json!(product)),
                 field("quantity", Kind::Number, false, json!(1)),
                 field("account_kind", Kind::Choice, false, json!("virtual")),
-                // Not given, it is a bill that is to be paid without.
+                // Optional, because some bills can be paid without a password.
                 field("payment_password", Kind::Password, false, json!(PASSWORD)),
                 field("channel", Kind::Choice, true, json!("web")),
                 field("location", Kind::Choice, false, json!("44")),

@@ -1,5 +1,5 @@
-//! Bad input at the public API: every request here is wrong in one way that is known, so every answer must be a refusal
-//! that says so (4xx, problem+json, code, number, the field to blame), and nothing moves, panics or hangs.
+//! Invalid input at the public API. Each request has one known defect, and the response must name it (4xx,
+//! problem+json, code, number, field). No state changes, and the node neither panics nor hangs.
 //!
 //! `MPSS_TEST_SEED` selects other random choices.
 
@@ -53,24 +53,24 @@ async fn requests(trade: Trade<'_>, count: usize) {
     let (begun, tally) = (Instant::now(), Mutex::default());
     let complaints: Vec<_> =
         join_all(lanes.into_iter().map(|asks| lane(node.public, asks, &tally))).await.into_iter().flatten().collect();
-    eprintln!("{count} wrong requests in {:?}: {:?}", begun.elapsed(), tally.lock().expect("a count"));
+    eprintln!("{count} invalid requests in {:?}: {:?}", begun.elapsed(), tally.lock().expect("a count"));
     let shown = complaints.iter().take(40).cloned().collect::<Vec<_>>().join("\n");
-    assert!(complaints.is_empty(), "{} of {count} answers are wrong, such as:\n{shown}", complaints.len());
+    assert!(complaints.is_empty(), "{} of {count} responses are wrong, such as:\n{shown}", complaints.len());
     unharmed(trade, &place, &before, pid).await;
 }
 
 #[test]
-fn every_wrong_request_is_refused_by_name_and_nothing_moves() {
+fn invalid_requests_are_rejected_without_effect() {
     with_country(country(), async |trade| requests(trade, 3_000).await);
 }
 
 #[test]
 #[ignore = "full tier: 30 000 requests"]
-fn thirty_thousand_wrong_requests_are_refused_and_nothing_moves() {
+fn thirty_thousand_invalid_requests_have_no_effect() {
     with_country(country(), async |trade| requests(trade, 30_000).await);
 }
 
 #[test]
-fn what_is_no_http_is_sent_away() {
+fn malformed_http_is_rejected() {
     with_country(country().set("door.header_deadline_ms = 5000"), broken_http);
 }

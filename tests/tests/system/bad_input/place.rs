@@ -1,4 +1,4 @@
-//! Test data that the requests refer to, and the check that none of it moved.
+//! Test data that the requests refer to, and the check that it is unchanged.
 
 use mpss_api_types::Request;
 use mpss_tests::fixture::TIMEOUT;
@@ -24,7 +24,7 @@ pub(crate) async fn set_up(trade: Trade<'_>) -> Place {
     let product = trade.publish("44", &Goods::new(&sp, "thing", "local", 100)).await;
     let account = trade.open_with("44", &buyer, 100_000).await;
     trade.open("44", &payee, None).await;
-    let order = trade.buy("44", "the-order", &buyer, &product).await.expect("answered").expect_text("order_id");
+    let order = trade.buy("44", "the-order", &buyer, &product).await.expect("a response").expect_text("order_id");
     mpss_tests::patience::until("delivered", TIMEOUT, async || {
         let status = trade.order("44", &order, 5).await?.expect_text("status");
         if status == "delivered" { Ok(()) } else { Err(status) }
@@ -33,8 +33,8 @@ pub(crate) async fn set_up(trade: Trade<'_>) -> Place {
     Place { account, order, product, sp, buyer, payee }
 }
 
-/// Everything that could have moved: the books, the accounts, the order, the goods; without the log
-/// position, which moves when a wrong outcome is remembered.
+/// Returns the ledger, accounts, order and catalogue. The log index is left out, because recording a refusal advances
+/// it.
 pub(crate) async fn everything(trade: Trade<'_>, place: &Place) -> Value {
     let mut seen = Vec::new();
     for path in [
@@ -65,8 +65,8 @@ fn forget_position(value: &mut Value) {
 
 pub(crate) async fn unharmed(trade: Trade<'_>, place: &Place, before: &Value, pid: Option<u32>) {
     let node = &trade.country.nodes_of("44")[0];
-    assert!(node.process.runs() && node.process.pid() == pid, "the node ended");
-    assert_eq!(everything(trade, place).await, *before, "something moved");
+    assert!(node.process.runs() && node.process.pid() == pid, "the node exited");
+    assert_eq!(everything(trade, place).await, *before, "the state changed");
     let log = node.process.log();
     assert!(!log.contains("panicked"), "a panic:\n{}", node.process.log_tail());
     // The same digits can occur by chance in a timestamp or an id.

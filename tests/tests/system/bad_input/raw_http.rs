@@ -1,4 +1,4 @@
-//! HTTP by hand on a socket, for requests that no HTTP library would send.
+//! A raw HTTP client, for requests that no HTTP library would send.
 
 use std::time::Duration;
 
@@ -6,9 +6,9 @@ use serde_json::Value;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// No answer has more bytes than this.
+/// Maximum response size.
 const ANSWER_BYTES_MAX: usize = 1 << 20;
-/// How long an answer may take; longer than a node gives slow headers or a body that does not come.
+/// Response timeout; longer than the node's header and body timeouts.
 const ANSWER_DEADLINE: Duration = Duration::from_secs(40);
 
 /// A connection to one node.
@@ -25,43 +25,39 @@ pub(crate) struct RawAnswer {
     pub(crate) status: u16,
     /// Headers, names in lower case.
     pub(crate) headers: Vec<(String, String)>,
-    /// The body, uncut.
+    /// The complete body.
     pub(crate) body: Vec<u8>,
 }
 
 impl RawAnswer {
-    /// A header.
+    /// Returns the value of a header.
     pub(crate) fn header(&self, name: &str) -> Option<&str> {
         self.headers.iter().find(|(given, _)| given == name).map(|(_, value)| value.as_str())
     }
 
-    /// The body as JSON; null when it is none.
+    /// Returns the body as JSON; null if it is not JSON.
     pub(crate) fn json(&self) -> Value {
         serde_json::from_slice(&self.body).unwrap_or(Value::Null)
     }
 }
 
 impl Connection {
-    /// Connects.
-    ///
-    /// # Errors
-    /// When the node does not take the connection.
+    /// Connects to `address`.
     pub(crate) async fn open(address: std::net::SocketAddr) -> std::io::Result<Self> {
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
         Ok(Self { stream, pending: Vec::new() })
     }
 
-    /// Sends bytes as they are. A connection that the node has closed takes none; what it answered
-    /// before can still be read.
+    /// Sends raw bytes. Write errors are ignored, because an earlier response may still be readable.
     pub(crate) async fn send(&mut self, bytes: &[u8]) {
         let _ = self.stream.write_all(bytes).await;
     }
 
-    /// The next answer; `None` when the node has closed the connection without one.
+    /// Returns the next response, or `None` if the node closed the connection without one.
     ///
     /// # Panics
-    /// When an answer is no HTTP, or there is neither answer nor end within the deadline: the node hangs.
+    /// Panics if the response is not HTTP or the node hangs.
     pub(crate) async fn answer(&mut self) -> Option<RawAnswer> {
         let read = async {
             loop {
@@ -69,23 +65,23 @@ impl Connection {
                     self.pending.drain(..length);
                     return Some(answer);
                 }
-                assert!(self.pending.len() < ANSWER_BYTES_MAX, "an answer without end");
+                assert!(self.pending.len() < ANSWER_BYTES_MAX, "the response is too long");
                 let mut piece = vec![0; 16_384];
                 match self.stream.read(&mut piece).await {
                     Ok(0) | Err(_) => {
                         let cut = String::from_utf8_lossy(&self.pending).into_owned();
-                        assert!(cut.is_empty(), "the connection ended in the middle of an answer: {cut}");
+                        assert!(cut.is_empty(), "the connection ended in the middle of a response: {cut}");
                         return None;
                     }
                     Ok(length) => self.pending.extend_from_slice(&piece[..length]),
                 }
             }
         };
-        tokio::time::timeout(ANSWER_DEADLINE, read).await.expect("neither an answer nor an end: the node hangs")
+        tokio::time::timeout(ANSWER_DEADLINE, read).await.expect("the node neither responded nor closed the connection")
     }
 }
 
-/// A whole answer at the front of `bytes`, and its length.
+/// Parses a complete response at the start of `bytes` and returns it with its length.
 fn parse(bytes: &[u8]) -> Option<(RawAnswer, usize)> {
     let head_end = bytes.windows(4).position(|four| four == b"\r\n\r\n")?;
     let head = std::str::from_utf8(&bytes[..head_end]).expect("a head is text");
@@ -128,7 +124,7 @@ mod tests {
     use super::parse;
 
     #[test]
-    fn answers_are_cut_where_they_end() {
+    fn parser_finds_response_boundaries() {
         let two = b"HTTP/1.1 400 Bad\r\nContent-Length: 2\r\nX-A: b\r\n\r\n{}HTTP/1.1 200";
         let (answer, length) = parse(two).expect("whole");
         assert_eq!((answer.status, answer.header("x-a"), answer.body.as_slice()), (400, Some("b"), b"{}".as_slice()));

@@ -1,11 +1,11 @@
-//! Values that a field can not hold: of the right JSON type, and of another.
+//! Invalid field values, of the correct JSON type and of a wrong one.
 
 use mpss_tests::seeded::Seeded;
 use serde_json::{Value, json};
 
 use super::forms::{Field, Kind};
 
-/// A value of the right JSON type that the field can not hold, and the code that says so.
+/// Returns an invalid value of the correct JSON type, and the expected error codes.
 pub(crate) fn bad_value(kind: Kind, seeded: &mut Seeded) -> (Value, &'static [&'static str]) {
     let text = |choices: &[&str], seeded: &mut Seeded| json!(*seeded.pick(choices));
     match kind {
@@ -168,8 +168,7 @@ pub(crate) fn bad_value(kind: Kind, seeded: &mut Seeded) -> (Value, &'static [&'
     }
 }
 
-/// A value of a JSON type the field does not take. Null is left out for optional fields: there it
-/// may mean "not given".
+/// Returns a value of a wrong JSON type. Null is not used for optional fields, where it may mean "absent".
 pub(crate) fn wrong_type(field: &Field, seeded: &mut Seeded) -> Value {
     let deep = (0..60).fold(json!(1), |inner, _| json!([inner]));
     let mut choices = vec![json!(true), json!([]), json!({}), json!([1, "x"]), json!({"a": {"b": []}}), deep];

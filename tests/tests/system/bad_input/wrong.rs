@@ -1,4 +1,4 @@
-//! The ways to be wrong: one of them applied to one of the forms, and what must come back.
+//! Generates invalid requests by applying one defect to a request template.
 
 use std::fmt::Write as _;
 
@@ -18,7 +18,7 @@ pub(crate) struct Must {
     pub(crate) field: Option<String>,
 }
 
-/// One wrong request as it is sent, and what must come back.
+/// An invalid request and its expected response.
 #[derive(Debug, Clone)]
 pub(crate) struct Wrong {
     pub(crate) what: String,
@@ -34,7 +34,7 @@ fn blaming(codes: &'static [&'static str], field: &str) -> Must {
     Must { codes, field: Some(field.into()) }
 }
 
-/// Bytes of a request with this body, as it should be but for what the caller put in.
+/// Encodes a request with the given headers and body, adding `host`, `authorization` and `content-length`.
 pub(crate) fn request(method: &str, path: &str, headers: &[(&str, &str)], body: &[u8]) -> Vec<u8> {
     let mut head = format!("{method} {path} HTTP/1.1\r\nhost: node\r\n");
     for (name, value) in headers {
@@ -48,7 +48,7 @@ pub(crate) fn request(method: &str, path: &str, headers: &[(&str, &str)], body: 
     [head.as_bytes(), body].concat()
 }
 
-/// One of the ways to be wrong, applied to one of the forms.
+/// Applies a random defect to a random template.
 pub(crate) fn wrong(forms: &[Form], number: usize, seeded: &mut Seeded) -> Wrong {
     let form = seeded.pick(forms).clone();
     let key = format!("bad-{number}");
@@ -232,7 +232,7 @@ pub(crate) fn wrong(forms: &[Form], number: usize, seeded: &mut Seeded) -> Wrong
             Wrong { what: told(&format!("{} bytes", body.len())), bytes: send(&body), must: must(&["body_too_large"]) }
         }
         20 => {
-            // Another thing's id, or none at all, where the path names one.
+            // A malformed id, or an id of the wrong kind, in the path.
             let ids = [
                 "x",
                 "%2e%2e",

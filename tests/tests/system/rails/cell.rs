@@ -1,4 +1,4 @@
-//! A cell of the table: who plays it, and what came of it.
+//! A cell of the table: its subscriber and its result.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,19 +13,19 @@ use mpss_tests::trade::Trade;
 use super::payer::Payer;
 use super::{recharge, upp};
 
-/// Accounts opened at once.
+/// Number of accounts opened concurrently.
 const OPENED_AT_ONCE: usize = 12;
 
-/// Where a cell is in the table, its number, and home and number of its rival.
+/// Position of a cell, its subscriber's number, and the home province and number of its rival.
 type Place = (Flow, Account, Outcome, String, Option<(&'static str, String)>);
 
-/// One subscriber who buys once.
+/// One subscriber who makes one purchase or top-up.
 pub(crate) struct Cell {
     pub(crate) flow: Flow,
     pub(crate) account: Account,
     pub(crate) outcome: Outcome,
     pub(crate) payer: Payer,
-    /// Who tops up by the same card, at the same moment.
+    /// A second subscriber who uses the same recharge card concurrently.
     pub(crate) rival: Option<Payer>,
 }
 
@@ -36,8 +36,7 @@ impl fmt::Display for Cell {
 }
 
 impl Cell {
-    /// Opens an account for each cell, each with a subscriber of its own. Virtual accounts are kept here at first; those
-    /// opened after `moved` are kept by the UPP.
+    /// Opens an account with a new subscriber for each cell. Virtual accounts opened after `moved` are held at the UPP.
     pub(crate) async fn open_all(trade: Trade<'_>, keys: &[CellKey], moved: impl AsyncFnOnce()) -> Vec<Self> {
         let mut numbers = BTreeMap::new();
         for home in ["44", "51"] {
@@ -75,7 +74,7 @@ impl Cell {
 
     /// Expected result of the cell.
     pub(crate) fn case(&self) -> Case {
-        self.outcome.case(self.flow, self.account).expect("only cells that are there are played")
+        self.outcome.case(self.flow, self.account).expect("the cell exists")
     }
 
     /// Returns true if the expected result is a reversal by the order's payment timeout.
@@ -83,12 +82,12 @@ impl Cell {
         self.outcome == Outcome::SilentAgain && self.flow.scope().is_some() && !self.account.is_at_bank()
     }
 
-    /// A request id of its own.
+    /// Returns a request id that is unique to this cell.
     pub(crate) fn key(&self, what: &str) -> String {
         format!("{what}-{}", self.payer.msisdn)
     }
 
-    /// No order uses an account of it any more.
+    /// Checks that the cell's accounts have no open orders.
     pub(crate) async fn has_nothing_open(&self, trade: Trade<'_>) -> Result<(), String> {
         for payer in [&self.payer].into_iter().chain(&self.rival) {
             payer.has_nothing_open(trade).await?;
@@ -96,7 +95,7 @@ impl Cell {
         Ok(())
     }
 
-    /// Writes down what it has moved, when that is not written down already, for the books to be compared with.
+    /// Records UPP orders and recharges, which [`Trade`] does not record by itself, for the reconciliation.
     pub(crate) async fn note(&self, trade: Trade<'_>, ended: &Ended) {
         let Some(order) = ended.end.as_ref().and_then(|end| end.order.as_deref()) else { return };
         match self.flow {
@@ -110,7 +109,7 @@ impl Cell {
 /// Result of a cell.
 #[derive(Debug)]
 pub(crate) struct Ended {
-    /// How its order ended, in words; what is not as it must be.
+    /// A description of the final state, or of the violation.
     pub(crate) result: Result<String, String>,
     /// Time since the purchase.
     pub(crate) took: Duration,
@@ -120,11 +119,11 @@ pub(crate) struct Ended {
 /// Final state of a cell's order.
 #[derive(Debug, Clone)]
 pub(crate) struct End {
-    /// `None` when it was refused before there was one.
+    /// `None` if the request was refused before an order existed.
     pub(crate) order: Option<String>,
-    /// Its status, and why it was declined.
+    /// The status, with the reason if declined.
     pub(crate) status: String,
-    /// What was asked of the peer, where the serving side sees it.
+    /// Calls to the external system, if the serving province shows them.
     pub(crate) calls: Vec<String>,
 }
 
@@ -138,7 +137,7 @@ impl Ended {
         Self { result: result.map(told), took: begun.elapsed(), end }
     }
 
-    /// What it costs the subscriber in the end, in fen.
+    /// Returns the final cost to the subscriber, in fen.
     pub(crate) fn cost(&self) -> i64 {
         self.end.as_ref().map_or(0, |end| cost(&end.status))
     }

@@ -8,15 +8,15 @@ use tokio::sync::watch;
 use super::cell::Cell;
 use super::play::slowly;
 
-/// Every cell stands at its step by then.
+/// Timeout for all cells to reach their steps.
 const STEP_BOUND: Duration = Duration::from_secs(180);
 
-/// Brings cells to their steps in waves, so that all stand there at one moment: a bank is waited for much
-/// longer than others.
+/// Releases cells in waves so that all are at their steps at the same time. Waves are needed because the bank's timeout
+/// is much longer than the others.
 pub(crate) struct Gate {
     totals: [usize; WAVES],
     arrived: watch::Sender<[usize; WAVES]>,
-    /// Have looked once more.
+    /// Number of cells that have made their final check.
     looked: watch::Sender<usize>,
     /// Number of cells that were still at their steps then.
     standing: std::cell::Cell<usize>,
@@ -25,7 +25,7 @@ pub(crate) struct Gate {
 const WAVES: usize = 4;
 
 fn wave_of(cell: &Cell) -> usize {
-    // The bank alone is waited for so long.
+    // Only the bank has a long timeout.
     let is_slow = cell.account.is_at_bank();
     match cell.outcome {
         Outcome::KilledWhileUndoing => 0,
@@ -50,17 +50,17 @@ impl Gate {
         Visit { gate: self, wave: wave_of(cell), has_arrived: false.into(), has_looked: false.into() }
     }
 
-    /// Waits until every cell stands at its step, or has failed on its way there. Returns the number of cells that
-    /// have not moved on.
+    /// Waits until every cell has reached its step or failed. Returns the number of cells that are still at their
+    /// steps.
     pub(crate) async fn all_stand(&self) -> usize {
         let all: usize = self.totals.iter().sum();
         let mut looked = self.looked.subscribe();
-        looked.wait_for(|looked| *looked == all).await.expect("the gate is there");
+        looked.wait_for(|looked| *looked == all).await.expect("the barrier exists");
         self.standing.get()
     }
 }
 
-/// One cell's way through the gate. When it fails it counts as through, so that nobody waits for it.
+/// One cell's handle on the barrier. Dropping it counts as arrival, so that a failed cell blocks no other.
 pub(crate) struct Visit<'g> {
     gate: &'g Gate,
     wave: usize,
@@ -69,25 +69,25 @@ pub(crate) struct Visit<'g> {
 }
 
 impl Visit<'_> {
-    /// Waits until the waves before stand.
+    /// Waits until all earlier waves have arrived.
     pub(crate) async fn turn(&self) -> Result<(), String> {
         let before = |arrived: &[usize; WAVES]| arrived[..self.wave] == self.gate.totals[..self.wave];
         let mut arrived = self.gate.arrived.subscribe();
         let turn = tokio::time::timeout(STEP_BOUND, arrived.wait_for(before)).await;
-        turn.map(|_| ()).map_err(|_| "the cells before it do not stand at their steps".into())
+        turn.map(|_| ()).map_err(|_| "earlier waves did not reach their steps".into())
     }
 
-    /// Waits until it stands at its step, then until all do; looks once more, and the leaders are killed.
+    /// Waits until this cell and then all cells are at their steps, and makes a final check.
     ///
-    /// `look` fails before the step, and returns false after it. The rails' timeouts are constants, so on a busy machine
-    /// a cell can move on before the kill. Its expected result is the same.
+    /// `look` fails before the step, and returns false after it. The rails' timeouts are constants, so on a busy
+    /// machine a cell can move on before the kill. Its expected result is the same.
     pub(crate) async fn stand(&self, look: impl AsyncFn() -> Result<bool, String>) -> Result<(), String> {
-        slowly("it stands at its step", STEP_BOUND, &look).await?;
+        slowly("the cell is at its step", STEP_BOUND, &look).await?;
         self.arrive();
         let mut arrived = self.gate.arrived.subscribe();
         let all = |arrived: &[usize; WAVES]| *arrived == self.gate.totals;
         let waited = tokio::time::timeout(STEP_BOUND, arrived.wait_for(all)).await;
-        waited.map_err(|_| "the others do not come to their steps")?.map_err(|error| error.to_string())?;
+        waited.map_err(|_| "other cells did not reach their steps")?.map_err(|error| error.to_string())?;
         let is_standing = look().await?;
         self.gate.standing.update(|standing| standing + usize::from(is_standing));
         self.look();

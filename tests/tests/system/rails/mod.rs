@@ -1,22 +1,22 @@
-//! Every flow, paid from every kind of account, with everything that can happen on the way: the table of
-//! outcomes that a carrier has to be shown (product §2, §4 and §5, 6.3.2 to 6.3.5, 6.5).
+//! Runs the table of outcomes on real processes: every flow, paid from every kind of account, with every fault (product
+//! §2, §4 and §5, 6.3.2 to 6.3.5, 6.5).
 //!
 //! ```text
-//!  44 sells and is home      local
-//!  44 sells, 51 is home      roaming          three replicas each, an SP, an SMS centre, an ISMP, a bank,
-//!  00 sells, 44 is home      national         a UPP and a recharge platform
-//!  UPP asks 00, 44 is home   UPP
-//!  44 is home                top-up by card
+//!  44 sells and is home       local
+//!  44 sells, 51 is home       roaming          three replicas each, an SP, an SMSC, an ISMP, a bank,
+//!  00 sells, 44 is home       national         a UPP and a recharge platform
+//!  UPP calls 00, 44 is home   UPP
+//!  44 is home                 top-up by card
 //! ```
 //!
-//! A cell is one subscriber with one account who buys, or tops up, once; some then have the order reversed or
-//! partly refunded. The peers fail for this one's line, card or account alone, so cells run concurrently.
-//! Each ends as the specification says, and the peer has taken exactly what that costs: when the cell ends, and
-//! once more when all is over, since a late answer revives nothing.
+//! In each cell one subscriber with one account makes one purchase or top-up, which may then be reversed or partly
+//! refunded. Faults apply to that subscriber's external account only, so cells run concurrently. Each must end as
+//! specified, with exactly its cost debited. This is checked again at the end, because a late response must not change
+//! a final result.
 //!
-//! The gate runs [`SAMPLE`]. The full tier runs the whole table, one test for each flow.
+//! The default tier runs [`SAMPLE`]. The full tier runs the whole table, one test for each flow.
 
-#![allow(clippy::print_stdout, reason = "the table is what is to be shown")]
+#![allow(clippy::print_stdout, reason = "the test prints the table")]
 
 mod cell;
 mod gate;
@@ -43,9 +43,9 @@ use gate::Gate;
 use play::Throttle;
 use shop::Shop;
 
-/// The country has two provinces beside the national platform.
+/// Two provinces and the national platform.
 const PROVINCES: [&str; 3] = ["44", "51", NATIONAL];
-/// Cells looked at once more at the same time.
+/// Number of cells rechecked concurrently.
 const LOOKS_AT_ONCE: usize = 16;
 
 /// Undisturbed cells whose first request is in flight at the same time.
@@ -84,8 +84,7 @@ const SAMPLE: [CellKey; 26] = [
     (Flow::Recharge, Account::Virtual, Outcome::CardOfTwoProvinces),
 ];
 
-/// From now on virtual accounts are opened at the UPP: every node of the home provinces is started again with that setting, one after the
-/// other.
+/// Restarts the home provinces' nodes one by one so that new virtual accounts are opened at the UPP.
 async fn virtual_accounts_move_to_the_upp(trade: Trade<'_>) {
     for node in ["44", "51"].iter().flat_map(|province| trade.country.nodes_of(province)) {
         node.add_setting("upp.virtual_accounts = \"upp\"");
@@ -96,7 +95,7 @@ async fn virtual_accounts_move_to_the_upp(trade: Trade<'_>) {
     }
 }
 
-/// Kills the leaders of all groups; who they were.
+/// Kills the leaders of all groups and returns them.
 async fn kill_leaders(trade: Trade<'_>) -> Vec<Arc<Node>> {
     let leading = futures::future::join_all(PROVINCES.map(|province| trade.country.leader(province))).await;
     for leader in &leading {
@@ -112,7 +111,7 @@ async fn start_again(trade: Trade<'_>, killed: &[Arc<Node>]) {
     trade.country.all_ready().await;
 }
 
-/// The cells in which nobody dies.
+/// Runs the cells in which no leader is killed.
 async fn play_undisturbed<'c>(trade: Trade<'_>, shop: &Shop, cells: &'c [Cell]) -> Vec<(&'c Cell, Ended)> {
     let throttle = Throttle::new(REQUESTS_AT_ONCE);
     let run = async |cells: Vec<&'c Cell>| {
@@ -136,8 +135,7 @@ async fn set_payment_timeouts(trade: Trade<'_>, timeout_ms: u64) {
     }
 }
 
-/// The leaders are killed while purchases are on their way to them: as soon as one of the first half was taken, when
-/// the second half sets out.
+/// Kills the leaders while purchases are in flight: after the first response, when the second half of the cells starts.
 async fn play_killed_at_once<'c>(trade: Trade<'_>, shop: &Shop, cells: &'c [Cell]) -> Vec<(&'c Cell, Ended)> {
     let cells: Vec<_> = cells.iter().filter(|cell| cell.outcome == Outcome::KilledAtOnce).collect();
     set_payment_timeouts(trade, LOST_PAYMENT_TIMEOUT_MS).await;
@@ -161,8 +159,8 @@ async fn play_killed_at_once<'c>(trade: Trade<'_>, shop: &Shop, cells: &'c [Cell
     ended
 }
 
-/// The leaders are killed while every cell stands at its step; the others elect leaders, who finish. Those
-/// killed come back afterwards.
+/// Kills the leaders while every cell is at its step. New leaders finish the work, and the killed nodes are restarted
+/// afterwards.
 async fn play_killed_at_steps<'c>(trade: Trade<'_>, shop: &Shop, cells: &'c [Cell]) -> Vec<(&'c Cell, Ended)> {
     let at_steps: Vec<_> =
         cells.iter().filter(|cell| cell.outcome.kills() && cell.outcome != Outcome::KilledAtOnce).collect();
@@ -184,7 +182,7 @@ async fn play_killed_at_steps<'c>(trade: Trade<'_>, shop: &Shop, cells: &'c [Cel
     ended
 }
 
-/// Nothing is open any more: no outbox has a row, on any replica.
+/// Waits until the outbox of every replica is empty.
 async fn outboxes_are_empty(trade: Trade<'_>) {
     let http = reqwest::Client::builder().no_proxy().build().expect("an HTTP client without TLS");
     for node in trade.country.nodes() {
@@ -200,7 +198,7 @@ async fn outboxes_are_empty(trade: Trade<'_>) {
     }
 }
 
-/// What the books of the provinces say about the peers, against what the peers have taken.
+/// Compares the provinces' ledgers with what the external systems have debited.
 async fn rails_differ(trade: Trade<'_>, played: &[(&Cell, Ended)]) -> Result<(), String> {
     let ledgers = Ledgers::read(trade.country).await;
     let mut wrong = ledgers.violations();
@@ -211,7 +209,7 @@ async fn rails_differ(trade: Trade<'_>, played: &[(&Cell, Ended)]) -> Result<(),
             let (cost, is_home) = (ended.cost(), cell.flow.home() == province);
             if let Some(rail) = cell.account.rail().filter(|_| is_home) {
                 let suspense = cell.case().suspense;
-                // Ours to get: in the books a debit.
+                // A receivable, which is a debit in the ledger.
                 *expected.entry(format!("rail_clearing:{rail}")).or_default() -= cost + suspense;
                 *expected.entry("suspense".into()).or_default() += suspense;
             }
@@ -219,7 +217,7 @@ async fn rails_differ(trade: Trade<'_>, played: &[(&Cell, Ended)]) -> Result<(),
                 *expected.entry("due_to:upp".into()).or_default() += cost;
             }
         }
-        // By the accounts that were topped up, since two of two provinces may have tried one card.
+        // Count by credited account, since subscribers of two provinces may have raced for one card.
         let recharged = trade.record.recharged_in(province);
         *expected.entry("rail_clearing:recharge".into()).or_default() -= recharged;
         let names = books.lines.keys().map(String::as_str);
@@ -246,11 +244,11 @@ fn print(played: &[(&Cell, Ended)]) {
         println!("{mark} {cell} | {told} | {:.1} s", ended.took.as_secs_f64());
     }
     let right = played.iter().filter(|(_, ended)| ended.result.is_ok()).count();
-    println!("{right} of {} cells as they must be", played.len());
-    println!("— of a virtual account kept here nothing outside is asked; its home's silence is in unreachable.rs");
+    println!("{right} of {} cells as expected", played.len());
+    println!("stored-value accounts make no external calls; unreachable.rs covers an unresponsive home province");
 }
 
-/// Runs the given cells in one country, then reconciles the books with the external systems.
+/// Runs the given cells in one cluster, then reconciles the ledgers with the external systems.
 fn run_cells(keys: &[CellKey]) {
     with_country(Plan { has_rails: true, ..plan(&["44", "51"], 3).replicas(NATIONAL, 3) }, async |trade| {
         let begun = Instant::now();
@@ -261,7 +259,7 @@ fn run_cells(keys: &[CellKey]) {
         let mut played = play_undisturbed(trade, &shop, &cells).await;
         println!("the undisturbed have ended after {:?}", begun.elapsed());
         played.extend(play_killed_at_once(trade, &shop, &cells).await);
-        println!("purchases that were under way have ended after {:?}", begun.elapsed());
+        println!("purchases that were in flight have ended after {:?}", begun.elapsed());
         played.extend(play_killed_at_steps(trade, &shop, &cells).await);
         println!("those at their steps have ended after {:?}", begun.elapsed());
 
@@ -277,14 +275,15 @@ fn run_cells(keys: &[CellKey]) {
         played.sort_by_key(|(cell, _)| (cell.flow, cell.outcome, cell.account));
         print(&played);
         let cells_wrong = played.iter().filter(|(_, ended)| ended.result.is_err()).count();
-        assert_eq!(cells_wrong, 0, "cells that are not as they must be");
+        assert_eq!(cells_wrong, 0, "cells with unexpected results");
         assert_eq!(played.len(), cells.len());
 
         for (cell, ended) in &played {
             cell.note(trade, ended).await;
         }
         println!("{:?}", books::check(trade).await);
-        patience::until("books and peers agree", TIMEOUT, async || rails_differ(trade, &played).await).await;
+        patience::until("ledgers and external systems agree", TIMEOUT, async || rails_differ(trade, &played).await)
+            .await;
         for (peer, asked) in trade.country.outside().most_asked(trade.client).await {
             let has_lost_response = cells.iter().any(|cell| {
                 cell.outcome == Outcome::AnswerLost && (cell.flow == Flow::Recharge) == (peer == "recharge")
@@ -294,9 +293,9 @@ fn run_cells(keys: &[CellKey]) {
         assert_eq!(
             trade.country.outside().upp_refused(trade.client).await,
             0,
-            "the UPP was told one thing, then another"
+            "the UPP received contradictory webhooks"
         );
-        println!("books, clearing and rails agree after {:?}", begun.elapsed());
+        println!("ledgers, clearing and rails agree after {:?}", begun.elapsed());
     });
 }
 

@@ -1,4 +1,4 @@
-//! Subscribers with one account each, and what is in it as the system that holds the money says.
+//! Subscribers with one account each, and their balances according to the system that holds the money.
 
 use mpss_api_types::{OpenAccountRequest, Request, endpoints, yuan};
 use mpss_tests::country::Secret;
@@ -9,7 +9,7 @@ use mpss_tests::rail_table::Account;
 use mpss_tests::trade::{PASSWORD, Trade};
 use serde_json::json;
 
-/// What is in a new virtual account with money, here or at the UPP, in fen.
+/// Opening balance of a funded virtual account, in fen.
 const MONEY: i64 = 10_000;
 
 /// The buyer.
@@ -26,7 +26,7 @@ pub(crate) struct Payer {
 }
 
 impl Payer {
-    /// Opens an account; `with_money` says whether anything is on it, as far as that is ours.
+    /// Opens an account. `with_money` applies to stored-value accounts only.
     pub(crate) async fn open(
         trade: Trade<'_>,
         home: &'static str,
@@ -52,7 +52,7 @@ impl Payer {
         Self::new(trade, (home, msisdn, id), purse).await
     }
 
-    /// Opens a virtual account without money, to be topped up by the card with this PIN.
+    /// Opens an empty virtual account that will be topped up with the card `pin`.
     pub(crate) async fn with_card(trade: Trade<'_>, home: &'static str, msisdn: &str, pin: &str) -> Self {
         let id = trade.open(home, msisdn, None).await;
         Self::new(trade, (home, msisdn, id), Some(Purse::Recharge(pin.into()))).await
@@ -68,7 +68,7 @@ impl Payer {
         payer
     }
 
-    /// The PIN of the card it tops up by; empty without one.
+    /// Returns the PIN of the recharge card; empty without one.
     pub(crate) fn pin(&self) -> &str {
         match &self.purse {
             Some(Purse::Recharge(pin)) => pin,
@@ -76,14 +76,14 @@ impl Payer {
         }
     }
 
-    /// Sets what becomes of the next requests about this one.
+    /// Sets the external system's fault profile for this account.
     pub(crate) async fn peer_behaves(&self, trade: Trade<'_>, manner: serde_json::Value) {
         if let Some(purse) = &self.purse {
             trade.country.outside().behaves_to(trade.client, purse, manner).await;
         }
     }
 
-    /// Requests that are still on their way to the external system.
+    /// Returns the number of scripted faults that the external system has not applied yet.
     pub(crate) async fn still_to_come(&self, trade: Trade<'_>) -> usize {
         match &self.purse {
             Some(purse) => trade.country.outside().still_to_come(trade.client, purse).await,
@@ -91,7 +91,7 @@ impl Payer {
         }
     }
 
-    /// Compares what is in it now with what must be: so much taken and so much set aside.
+    /// Checks that `taken` fen were debited and `held` fen are held.
     pub(crate) async fn differs(&self, trade: Trade<'_>, taken: i64, held: i64) -> Result<(), String> {
         let is = self.contents(trade).await;
         let must = Contents { free: self.first.free - taken - held, held };
@@ -99,10 +99,10 @@ impl Payer {
             return Ok(());
         }
         let told = |contents: Contents| format!("{} and {} held", yuan(contents.free), yuan(contents.held));
-        Err(format!("{} has {} and must have {}", self.msisdn, told(is), told(must)))
+        Err(format!("{} has {}, expected {}", self.msisdn, told(is), told(must)))
     }
 
-    /// No order uses the account any more.
+    /// Checks that the account has no open orders.
     pub(crate) async fn has_nothing_open(&self, trade: Trade<'_>) -> Result<(), String> {
         let body = trade.must(self.home, &endpoints::account(&self.account)).await.body;
         if body["open_orders"] == 0 { Ok(()) } else { Err(format!("{}: open orders in {body}", self.msisdn)) }
@@ -116,13 +116,13 @@ impl Payer {
     }
 }
 
-/// Opens an account whose money is outside; its id.
+/// Opens an account whose money is in an external system, and returns its id.
 async fn open_outside(trade: Trade<'_>, home: &str, msisdn: &str, kind: &str) -> String {
     let request = endpoints::open_account(&OpenAccountRequest::new(msisdn, kind, PASSWORD));
     trade.must(home, &request.with_key(format!("open-{msisdn}"))).await.expect_text("account_id")
 }
 
-/// Has a card bound from the bank's side and confirmed with the code of the text (product §5, 6.1.2).
+/// Binds a card at the bank's request and confirms it with the SMS code (product §5, 6.1.2).
 async fn bind(trade: Trade<'_>, home: &str, msisdn: &str, mode: &str) -> (String, Option<Purse>) {
     const PATH: &str = "/v1/bank/bindings";
     let token = format!("62{msisdn:0>17}");

@@ -1,4 +1,4 @@
-//! One cell played: bought, perhaps reversed or refunded, and looked at until nothing more happens.
+//! Runs one cell: purchase, optional reversal or refund, and polling until the order is final.
 
 use std::time::{Duration, Instant};
 
@@ -14,19 +14,19 @@ use super::gate::{Gate, Visit};
 use super::shop::Shop;
 use super::{recharge, shop, upp};
 
-/// Whatever is silent twice is done by then: the bank is told again after 20 s, and after 40 s more.
+/// Timeout for a cell. It covers two lost responses: the bank call is retried after 20 s and after 40 s more.
 const END_BOUND: Duration = Duration::from_secs(300);
-/// Pause between two looks: there are many cells and few processors.
+/// Polling interval; long, because there are many cells and few CPUs.
 const LOOK_PAUSE: Duration = Duration::from_millis(400);
 
-/// An order, or a top-up, as whoever keeps it shows it.
+/// Observed state of an order or top-up.
 #[derive(Debug)]
 pub(crate) struct Seen {
-    /// Its status, and why it was declined.
+    /// The status, with the reason if declined.
     pub(crate) status: String,
-    /// Nothing more happens to it by itself.
+    /// Whether the status is final.
     pub(crate) rests: bool,
-    /// What was asked of the peer and how that stands, and whether it is over; nothing where it is not shown.
+    /// Each visible call to the external system: its step and phase, and whether it is final.
     pub(crate) calls: Vec<(String, bool)>,
 }
 
@@ -39,9 +39,9 @@ impl Seen {
 /// The SP's record of an order.
 #[derive(Debug)]
 pub(crate) struct GoodsSeen {
-    /// It was told to deliver.
+    /// Whether the SP received a delivery webhook.
     pub(crate) told: bool,
-    /// So often it has.
+    /// Number of deliveries.
     pub(crate) handed_out: u64,
 }
 
@@ -65,7 +65,7 @@ impl Throttle {
     }
 }
 
-/// Plays a cell by itself.
+/// Runs a cell without synchronizing with others.
 pub(crate) async fn alone(trade: Trade<'_>, shop: &Shop, cell: &Cell, throttle: &Throttle) -> Ended {
     let begun = Instant::now();
     let played = async {
@@ -77,7 +77,7 @@ pub(crate) async fn alone(trade: Trade<'_>, shop: &Shop, cell: &Cell, throttle: 
         match cell.outcome.operation() {
             Operation::Purchase | Operation::CallOffFirst => {}
             Operation::CallOff => {
-                slowly("the peer is asked", END_BOUND, async || at_the_peer(trade, cell).await).await?;
+                slowly("the external system is called", END_BOUND, async || at_the_peer(trade, cell).await).await?;
                 give_back(trade, cell, &order).await?;
             }
             Operation::Reversal | Operation::Refund => {
@@ -91,7 +91,7 @@ pub(crate) async fn alone(trade: Trade<'_>, shop: &Shop, cell: &Cell, throttle: 
     Ended::of(played.await, begun)
 }
 
-/// Plays a cell to the step at which the leaders are killed, and then to its end.
+/// Runs a cell to the step at which the leaders are killed, and then to its end.
 pub(crate) async fn at_step(trade: Trade<'_>, shop: &Shop, cell: &Cell, gate: &Gate) -> Ended {
     let begun = Instant::now();
     let visit = gate.visit(cell);
@@ -130,8 +130,8 @@ pub(crate) async fn at_step(trade: Trade<'_>, shop: &Shop, cell: &Cell, gate: &G
     Ended::of(played.await, begun)
 }
 
-/// Buys, and stands while the peer is asked: the purchase may have no answer before the next leader gives
-/// it one.
+/// Buys and waits at the barrier while the external call is in flight. The purchase may get its response only from the
+/// next leader.
 async fn stand_while_asked(trade: Trade<'_>, shop: &Shop, cell: &Cell, visit: &Visit<'_>) -> Result<String, String> {
     let standing = visit.stand(async || at_the_peer(trade, cell).await.map(|()| true));
     let (taken, stood) = tokio::join!(buy(trade, shop, cell), standing);
@@ -139,7 +139,7 @@ async fn stand_while_asked(trade: Trade<'_>, shop: &Shop, cell: &Cell, visit: &V
     taken?.order()
 }
 
-/// Looks at a cell that has ended once more: it is as it was.
+/// Checks that a finished cell is unchanged.
 pub(crate) async fn look_again(trade: Trade<'_>, cell: &Cell, ended: &mut Ended) {
     let Some(end) = ended.end.clone() else { return };
     let again = ends(trade, cell, end.order.as_deref(), &end.status).await.and_then(|now| {
@@ -153,9 +153,9 @@ pub(crate) async fn look_again(trade: Trade<'_>, cell: &Cell, ended: &mut Ended)
 
 /// Result of a request.
 pub(crate) enum Taken {
-    /// It is known so from now on.
+    /// The id of the order.
     Order(String),
-    /// There is no order.
+    /// The request was refused without creating an order.
     Refused(String),
 }
 
@@ -183,7 +183,7 @@ async fn give_back(trade: Trade<'_>, cell: &Cell, order: &str) -> Result<(), Str
     }
 }
 
-/// An order as it is now, or soon: it is waited for so long to be final, in seconds.
+/// Reads an order, waiting up to `wait_s` seconds for it to become final.
 async fn look(trade: Trade<'_>, cell: &Cell, order: &str, wait_s: u32) -> Result<Seen, String> {
     match cell.flow {
         Flow::Upp => upp::look(trade, cell).await,
@@ -201,17 +201,17 @@ async fn goods(trade: Trade<'_>, cell: &Cell, order: &str) -> Result<GoodsSeen, 
     }
 }
 
-/// An answer nobody expected.
+/// Formats an unexpected response.
 pub(crate) fn told(answer: &Response) -> String {
     format!("{} {}", answer.status, answer.body)
 }
 
-/// The peer has used up what was to become of the requests up to the cell's step.
+/// Checks that the external system has applied the scripted faults up to the cell's step.
 async fn at_the_peer(trade: Trade<'_>, cell: &Cell) -> Result<(), String> {
     let still = cell.payer.still_to_come(trade).await;
     let left = match cell.outcome {
         Outcome::KilledWhileAsked | Outcome::CalledOff => 0,
-        // These stand first, so they are unanswered longest: until the others stand too.
+        // These cells arrive first and must stay at their step until all others have arrived.
         Outcome::KilledWhileUndoing if !cell.account.is_at_bank() => 2,
         _ => 1,
     };
@@ -227,8 +227,8 @@ async fn first_request_arrived(trade: Trade<'_>, cell: &Cell) -> Result<(), Stri
     .await
 }
 
-/// A cell is at its step: the peer was asked and has not answered, or the SP was told and has not. Fails before the
-/// step, and returns false after it.
+/// Checks that a cell is at its step: a call to the external system or the SP is awaiting its response. Fails before
+/// the step, and returns false after it.
 async fn stands(trade: Trade<'_>, cell: &Cell, order: &str) -> Result<bool, String> {
     if cell.outcome == Outcome::KilledWhileDelivering {
         let (seen, goods) = (look(trade, cell, order, 0).await?, goods(trade, cell, order).await?);
@@ -236,7 +236,7 @@ async fn stands(trade: Trade<'_>, cell: &Cell, order: &str) -> Result<bool, Stri
         return if stands { Ok(true) } else { Err(format!("{seen:?} and {goods:?}")) };
     }
     if cell.account.rail().is_none() && cell.flow != Flow::Recharge {
-        // Decided in one step at home: what is between is too short to be seen.
+        // The home province decides in one step, so there is no intermediate state to observe.
         return Ok(true);
     }
     at_the_peer(trade, cell).await?;
@@ -249,7 +249,7 @@ async fn stands(trade: Trade<'_>, cell: &Cell, order: &str) -> Result<bool, Stri
 }
 
 async fn delivered_and_taken(trade: Trade<'_>, cell: &Cell, order: &str) -> Result<(), String> {
-    slowly("it is delivered and taken", END_BOUND, async || {
+    slowly("the order is delivered and captured", END_BOUND, async || {
         let seen = look(trade, cell, order, 5).await?;
         if seen.rests && seen.status != "delivered" {
             return Ok(Err(format!("{} instead of delivered", seen.status)));
@@ -262,7 +262,7 @@ async fn delivered_and_taken(trade: Trade<'_>, cell: &Cell, order: &str) -> Resu
     .await?
 }
 
-/// What was asked of the peer, as an order or a top-up shows it, and whether it is over.
+/// Returns the external calls of an order or top-up, each with whether it is final.
 pub(crate) fn calls_of(shown: &Value) -> Vec<(String, bool)> {
     let calls = shown["calls"].as_array().into_iter().flatten().map(|call| {
         let [step, phase] = ["step", "phase"].map(|name| call[name].as_str().unwrap_or_default());
@@ -272,7 +272,7 @@ pub(crate) fn calls_of(shown: &Value) -> Vec<(String, bool)> {
     calls.collect()
 }
 
-/// Waits until nothing more happens to an order, and says whether all is as it must be.
+/// Waits until an order is final and checks the result.
 async fn comes_to_its_end(trade: Trade<'_>, cell: &Cell, order: &str) -> Result<End, String> {
     let wanted = cell.case().ends;
     let status = slowly("its order is final", END_BOUND, async || {
@@ -287,7 +287,7 @@ async fn comes_to_its_end(trade: Trade<'_>, cell: &Cell, order: &str) -> Result<
     slowly("nothing is open", END_BOUND, async || ends(trade, cell, Some(order), &status).await).await
 }
 
-/// A cell with an order of this status, or without one: what is not as it must be then.
+/// Checks the final state of a cell whose order, if any, has `status`.
 async fn ends(trade: Trade<'_>, cell: &Cell, order: Option<&str>, status: &str) -> Result<End, String> {
     let Case { ends, suspense, .. } = cell.case();
     if !ends.contains(&status) {
@@ -303,7 +303,7 @@ async fn ends(trade: Trade<'_>, cell: &Cell, order: Option<&str>, status: &str) 
         let GoodsSeen { handed_out, .. } = goods(trade, cell, order).await?;
         let bought = cost(status) > 0 || cell.outcome.operation() == Operation::Reversal;
         if handed_out != u64::from(bought) {
-            return Err(format!("it is {status} and was handed out {handed_out} times"));
+            return Err(format!("it is {status} and was delivered {handed_out} times"));
         }
         if cell.flow == Flow::Upp {
             upp::was_told(trade, cell, status).await?;
@@ -314,7 +314,7 @@ async fn ends(trade: Trade<'_>, cell: &Cell, order: Option<&str>, status: &str) 
     Ok(End { order: order.map(str::to_owned), status: status.to_owned(), calls })
 }
 
-/// Asks until the answer is `Ok`, with longer pauses than usual.
+/// Polls `ask` at a long interval until it returns `Ok`.
 pub(crate) async fn slowly<T>(
     what: &str,
     bound: Duration,

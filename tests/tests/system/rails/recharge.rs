@@ -1,5 +1,5 @@
-//! Top-ups by recharge card (product §2): the card is set aside at the recharge platform and then used, once, and one
-//! account gets what it is worth.
+//! Top-ups by recharge card (product §2). The card is reserved and then used once, and one account is credited with its
+//! value.
 
 use mpss_api_types::{Request, endpoints};
 use mpss_tests::rail_table::{Outcome, PRICE};
@@ -10,10 +10,10 @@ use super::cell::Cell;
 use super::payer::Payer;
 use super::play::{GoodsSeen, Seen, Taken, calls_of, told};
 
-/// Between the two of a cell of two.
+/// Separator of the results of two racing top-ups.
 const AND: &str = " and ";
 
-/// Has a card printed and an account opened for it, and one for whoever else has its PIN.
+/// Issues a card and opens an account for its holder and for the rival, if any.
 pub(crate) async fn open(
     trade: Trade<'_>,
     outcome: Outcome,
@@ -31,7 +31,7 @@ pub(crate) async fn open(
     (payer, rival)
 }
 
-/// Asks for the card; the two of a cell of two at once. What is taken is known by its id, of the other the refusal is.
+/// Requests the top-up, concurrently with the rival's if there is one. Each result is an id or a refusal.
 pub(crate) async fn top_up(trade: Trade<'_>, cell: &Cell) -> Result<Taken, String> {
     let Some(rival) = &cell.rival else { return ask(trade, cell, &cell.payer).await };
     let (ours, theirs) = tokio::join!(ask(trade, cell, &cell.payer), ask(trade, cell, rival));
@@ -54,7 +54,7 @@ async fn ask(trade: Trade<'_>, cell: &Cell, payer: &Payer) -> Result<Taken, Stri
     }
 }
 
-/// A top-up as it is now, or soon: it is waited for so long to be final, in seconds.
+/// Reads a top-up, waiting up to `wait_s` seconds for it to become final.
 pub(crate) async fn look(trade: Trade<'_>, order: &str, wait_s: u32) -> Result<Seen, String> {
     let mut seen = Seen { status: String::new(), rests: true, calls: Vec::new() };
     let mut statuses = Vec::new();
@@ -78,7 +78,7 @@ pub(crate) async fn look(trade: Trade<'_>, order: &str, wait_s: u32) -> Result<S
     Ok(seen)
 }
 
-/// Who has what the card is worth: how often it is in the accounts of a cell.
+/// Counts how many times the card's value was credited to the cell's accounts.
 pub(crate) async fn goods(trade: Trade<'_>, cell: &Cell) -> GoodsSeen {
     let mut in_accounts = 0;
     for payer in [&cell.payer].into_iter().chain(&cell.rival) {
@@ -88,7 +88,7 @@ pub(crate) async fn goods(trade: Trade<'_>, cell: &Cell) -> GoodsSeen {
     GoodsSeen { told: true, handed_out: (in_accounts / PRICE).unsigned_abs() }
 }
 
-/// Writes down whom it was credited to, as the top-ups say.
+/// Records which account was credited.
 pub(crate) async fn note(trade: Trade<'_>, order: &str) {
     for id in order.split(AND).filter(|id| !id.starts_with("refused")) {
         let body = trade.must(province_of(id), &endpoints::top_up(id)).await;

@@ -1,4 +1,4 @@
-//! Products, and orders of our own: kept where they were taken, delivered by a simulated SP.
+//! Products and orders of the platform's own SPs, delivered by the SP simulator.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,7 @@ fn sp_name(sp: Sp, province: &str) -> String {
 }
 
 impl Shop {
-    /// Admits the SPs and puts on sale what they have.
+    /// Admits the SPs and publishes their products.
     pub(crate) async fn open(trade: Trade<'_>) -> Self {
         let mut products = BTreeMap::new();
         for sp in Sp::ALL {
@@ -40,12 +40,12 @@ impl Shop {
         Self { products }
     }
 
-    /// Those that wait are told to accept.
+    /// Makes the waiting SPs accept.
     pub(crate) async fn waiting_sps_accept(&self, trade: Trade<'_>) {
         accept(trade, &[Sp::Waiting]).await;
     }
 
-    /// Everybody answers again, so that what they are still to be told comes to its end.
+    /// Makes all SPs accept, so that pending webhooks complete.
     pub(crate) async fn all_sps_accept(&self, trade: Trade<'_>) {
         accept(trade, &Sp::ALL).await;
     }
@@ -57,7 +57,7 @@ async fn accept(trade: Trade<'_>, sps: &[Sp]) {
     }
 }
 
-/// Buys.
+/// Places the cell's order.
 pub(crate) async fn buy(trade: Trade<'_>, shop: &Shop, cell: &Cell) -> Result<Taken, String> {
     let sp = cell.outcome.sp();
     let location = (cell.flow == Flow::Roaming).then_some("44");
@@ -72,7 +72,7 @@ pub(crate) async fn buy(trade: Trade<'_>, shop: &Shop, cell: &Cell) -> Result<Ta
     if answer.status == 422 { Ok(Taken::Refused(format!("refused: {}", answer.code()))) } else { Err(told(&answer)) }
 }
 
-/// Has an order reversed, or partly refunded.
+/// Reverses or partly refunds an order.
 pub(crate) async fn give_back(trade: Trade<'_>, cell: &Cell, order: &str) -> Result<(), String> {
     let serving = cell.flow.serving();
     let answer = match cell.outcome.operation() {
@@ -82,7 +82,7 @@ pub(crate) async fn give_back(trade: Trade<'_>, cell: &Cell, order: &str) -> Res
     if answer.is_success() { Ok(()) } else { Err(told(&answer)) }
 }
 
-/// An order as it is now, or soon: it is waited for so long to be final, in seconds.
+/// Reads an order, waiting up to `wait_s` seconds for it to become final.
 pub(crate) async fn look(trade: Trade<'_>, cell: &Cell, order: &str, wait_s: u32) -> Result<Seen, String> {
     let body = trade.order(cell.flow.serving(), order, wait_s).await?.body;
     let pending = body["refund_pending"].as_str().is_some_and(|pending| expect_fen(pending) > 0);
@@ -98,7 +98,7 @@ pub(crate) async fn goods(trade: Trade<'_>, cell: &Cell, order: &str) -> GoodsSe
     GoodsSeen { told: count("deliver_notices") > 0, handed_out: count("delivered") }
 }
 
-/// A status, and why it was declined.
+/// Returns the status, with the reason if declined.
 fn status_of(order: &Value) -> String {
     let status = order["status"].as_str().unwrap_or_default();
     let events = order["timeline"].as_array().into_iter().flatten();

@@ -1,5 +1,5 @@
-//! Orders of the UPP (product §5, 6.3.4 and 6.5.4): asked for at the national platform, paid at home, delivered and
-//! confirmed by the UPP as each cell has its SP treat it.
+//! UPP orders (product §5, 6.3.4 and 6.5.4): requested at the national platform, paid in the home province, and
+//! delivered and confirmed by the UPP.
 
 use mpss_tests::fixture::TIMEOUT;
 use mpss_tests::outside::Heard;
@@ -10,10 +10,10 @@ use serde_json::{Value, json};
 use super::cell::Cell;
 use super::play::{GoodsSeen, Seen, Taken};
 
-/// How long the UPP's silent SP is waited for, in ms.
+/// Time after which the UPP gives up on an unresponsive SP, in ms.
 const SILENT_SP_MS: u64 = 2_000;
 
-/// Has the UPP ask for something about a cell's order, under a request id of its own for each `key`.
+/// Makes the UPP send a request about the cell's order. Each `key` gives a distinct request id.
 async fn asks(trade: Trade<'_>, cell: &Cell, verb: &str, key: &str, more: Value) -> Result<Heard, String> {
     let mut errand = json!({ "key": cell.key(&format!("upp-{key}")), "body": { "msisdn": cell.payer.msisdn } });
     for (name, value) in more.as_object().into_iter().flatten() {
@@ -26,7 +26,7 @@ async fn asks(trade: Trade<'_>, cell: &Cell, verb: &str, key: &str, more: Value)
     trade.country.outside().upp_asks(trade.client, (&number, verb), errand, TIMEOUT).await
 }
 
-/// The UPP's number of a cell's order.
+/// Returns the UPP's number for the cell's order.
 fn number_of(cell: &Cell) -> String {
     cell.key("UPP")
 }
@@ -35,11 +35,11 @@ fn done(heard: &Heard) -> Result<(), String> {
     if heard.status == 200 { Ok(()) } else { Err(format!("{} {}", heard.status, heard.body)) }
 }
 
-/// Has it paid.
+/// Requests the payment.
 pub(crate) async fn pay(trade: Trade<'_>, cell: &Cell) -> Result<Taken, String> {
     let number = number_of(cell);
     let delivery = match (cell.outcome.operation(), cell.outcome.sp()) {
-        // It is called off while it is pending, or it waits to be told.
+        // The order is cancelled while pending, or the test confirms it later.
         (Operation::CallOff, _) | (_, Sp::Waiting) => json!({ "fulfilment": "silent" }),
         (_, Sp::Accepts) => json!({ "fulfilment": "confirmed" }),
         (_, Sp::Refuses) => json!({ "fulfilment": "refused" }),
@@ -72,7 +72,7 @@ pub(crate) async fn pay(trade: Trade<'_>, cell: &Cell) -> Result<Taken, String> 
         let [first, second] = [first?, second?];
         let id = |heard: &Heard| heard.body["payment_id"].clone();
         if first != third || id(&first) != id(&second) {
-            return Err(format!("one order, different answers: {first:?}, {second:?}, {third:?}"));
+            return Err(format!("one order, different responses: {first:?}, {second:?}, {third:?}"));
         }
         first
     } else {
@@ -85,7 +85,7 @@ pub(crate) async fn pay(trade: Trade<'_>, cell: &Cell) -> Result<Taken, String> 
     }
 }
 
-/// The UPP reverses it, or refunds a part.
+/// Makes the UPP reverse or partly refund the order.
 pub(crate) async fn give_back(trade: Trade<'_>, cell: &Cell, number: &str) -> Result<(), String> {
     let heard = match cell.outcome.operation() {
         Operation::Refund => {
@@ -93,14 +93,14 @@ pub(crate) async fn give_back(trade: Trade<'_>, cell: &Cell, number: &str) -> Re
             asks(trade, cell, "refund", "refund", refund).await?
         }
         _ => {
-            let reversal = json!({ "reversal_number": format!("R.{number}"), "reason": "buyer asked" });
+            let reversal = json!({ "reversal_number": format!("R.{number}"), "reason": "buyer request" });
             asks(trade, cell, "reversal", "reverse", reversal).await?
         }
     };
     done(&heard)
 }
 
-/// The UPP says that it was delivered.
+/// Makes the UPP confirm delivery.
 pub(crate) async fn confirm(trade: Trade<'_>, cell: &Cell) -> Result<(), String> {
     done(&asks(trade, cell, "confirmation", "confirm", json!({})).await?)
 }
@@ -110,7 +110,7 @@ async fn shown(trade: Trade<'_>, cell: &Cell) -> Result<Value, String> {
     done(&heard).map(|()| heard.body)
 }
 
-/// The order as its payer's home shows it, in the words of other orders: `delivered` is paid and confirmed.
+/// Reads the order and maps its status to that of other orders: `delivered` means paid and confirmed.
 pub(crate) async fn look(trade: Trade<'_>, cell: &Cell) -> Result<Seen, String> {
     let body = shown(trade, cell).await?;
     let payment = body["status"].as_str().unwrap_or_default();
@@ -118,7 +118,7 @@ pub(crate) async fn look(trade: Trade<'_>, cell: &Cell) -> Result<Seen, String> 
     let status = match payment {
         "captured" if confirmed => "delivered".to_owned(),
         "captured" | "reserved" => "paid".to_owned(),
-        // What was held and is given back.
+        // A released hold.
         "released" => "reversed".to_owned(),
         "declined" => format!("declined: {}", body["declined_because"].as_str().unwrap_or_default()),
         other => other.to_owned(),
@@ -128,13 +128,14 @@ pub(crate) async fn look(trade: Trade<'_>, cell: &Cell) -> Result<Seen, String> 
     Ok(Seen { status, rests, calls: vec![(format!("payment {payment}"), rests)] })
 }
 
-/// What the UPP's SP has done, as the payer's home was told.
+/// Returns whether the UPP has confirmed delivery to the payer's home province.
 pub(crate) async fn goods(trade: Trade<'_>, cell: &Cell) -> Result<GoodsSeen, String> {
     let handed_out = shown(trade, cell).await?["confirmed_at"].is_string().into();
     Ok(GoodsSeen { told: true, handed_out })
 }
 
-/// A UPP that was told "pending" is told how that has ended, unless it has called it off itself, and nothing else.
+/// Checks that the UPP got a webhook with the final result if, and only if, the payment was pending and it did not
+/// cancel it.
 pub(crate) async fn was_told(trade: Trade<'_>, cell: &Cell, status: &str) -> Result<(), String> {
     let known = trade.country.outside().upp_knows(trade.client, &number_of(cell)).await;
     let mut answers = known["answers"].as_array().into_iter().flatten();
@@ -143,20 +144,20 @@ pub(crate) async fn was_told(trade: Trade<'_>, cell: &Cell, status: &str) -> Res
     let must = match status {
         _ if !was_pending || called_off => Value::Null,
         _ if status.starts_with("declined") => "declined".into(),
-        // Nobody knew its end for too long, and nobody has reversed what was paid.
+        // The outcome stayed unknown until the timeout; the UPP did not request this reversal.
         "reversed" if cell.outcome.operation() == Operation::Purchase && cell.outcome.sp() == Sp::Accepts => {
             "reversed".into()
         }
         _ => "paid".into(),
     };
     let is = &known["notice"]["status"];
-    if *is == must { Ok(()) } else { Err(format!("{status}: the UPP was told {is} instead of {must}")) }
+    if *is == must { Ok(()) } else { Err(format!("{status}: the UPP was notified of {is} instead of {must}")) }
 }
 
-/// Writes down what it has cost its payer.
+/// Records the order's cost to its payer.
 pub(crate) async fn note(trade: Trade<'_>, cell: &Cell, cost: i64) {
     let body = shown(trade, cell).await.unwrap_or_else(|why| panic!("{why}"));
-    // A reversal that came first has left no order.
+    // A reversal that arrived first leaves no order.
     if let Some(order) = body["order_id"].as_str() {
         let paid = UppPaid { msisdn: cell.payer.msisdn.clone(), cost };
         trade.record.rows().upp.insert(order.to_owned(), paid);

@@ -4,15 +4,15 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
 
-/// Purchases per second, durable, beside the disk's own speed.
+/// Arguments of `mpss bench`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
   mpss bench                                      everything, about four minutes
-  mpss bench --seconds 3 --accounts 1000          a quick look
+  mpss bench --seconds 3 --accounts 1000          a short run
   mpss bench --scale-accounts 1000000             also memory per account and start-up time
   mpss bench --count                              instructions and bytes of a purchase
-  mpss bench --json bench.json                    figures for a program")]
+  mpss bench --json bench.json                    machine-readable figures")]
 pub(crate) struct BenchArguments {
     /// Number of buying accounts
     #[arg(long, value_name = "N", default_value_t = 400_000, value_parser = clap::value_parser!(u32).range(1..=20_000_000))]
@@ -42,40 +42,42 @@ pub(crate) struct BenchArguments {
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(2..=1_000))]
     pub sps: u32,
 
-    /// Also load this many accounts and measure memory per account and per open order, and start-up
-    /// time from snapshot, and what so many cost a purchase; 0 skips it
+    /// Also load this many accounts and measure memory per account and per open order, start-up time from a snapshot,
+    /// and the effect on the cost of a purchase; 0 skips it
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u32).range(0..=20_000_000))]
     pub scale_accounts: u32,
 
-    /// Also make this many purchases in one run, and measure memory meanwhile, what stays of each, and refunds of the first; 0 skips it
+    /// Also make this many purchases in one run, and measure memory, storage per purchase, and refunds of the oldest
+    /// orders; 0 skips it
     #[arg(long, value_name = "N", default_value_t = 0)]
     pub purchases: u64,
 
-    /// Replicas for --scale-accounts and --purchases; each needs the memory and the disk by itself
+    /// Replicas for --scale-accounts and --purchases; each needs its own memory and disk space
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=3))]
     pub replicas: u64,
 
-    /// Also measure the HTTP API with and without TLS between replicas and provinces, so many times each in turn; 0 skips it
+    /// Also measure the HTTP API with and without TLS between replicas and provinces, alternating this many times; 0
+    /// skips it
     #[arg(long, value_name = "N", default_value_t = 0)]
     pub tls_rounds: u8,
 
-    /// Also have midnight come under load, and compare the second of the cut with the ten before
+    /// Also pass midnight under load, and compare the second of the day cut with the ten seconds before it
     #[arg(long)]
     pub midnight: bool,
 
-    /// Leave PostgreSQL out; otherwise it is measured beside the province when it is installed
+    /// Skip PostgreSQL, which is otherwise measured for comparison if it is installed
     #[arg(long)]
     pub no_postgres: bool,
 
-    /// Time nothing, and count instead what a purchase costs: instructions, allocations, bytes of log and of disk
+    /// Count the cost of a purchase instead of timing it: instructions, allocations, and bytes of log and disk
     #[arg(long, conflicts_with_all = ["midnight", "tls_rounds", "scale_accounts", "purchases"])]
     pub count: bool,
 
-    /// With --count: fail when a count is above its bound in this file
+    /// With --count: fail when a count exceeds its limit in this file
     #[arg(long, value_name = "FILE", requires = "count")]
     pub bounds: Option<PathBuf>,
 
-    /// Put the replicas' data here instead of a temporary folder; must be on the disk to be measured
+    /// Put the replicas' data here instead of a temporary directory; must be on the disk to be measured
     #[arg(long, value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
 

@@ -1,4 +1,4 @@
-//! The command line: what is understood, what is refused, and what help says.
+//! Tests of argument parsing and of the help text.
 
 use clap::Parser;
 
@@ -9,12 +9,12 @@ fn parse(line: &str) -> Result<Arguments, clap::Error> {
 }
 
 #[test]
-fn the_definition_contradicts_itself_nowhere() {
+fn definition_is_consistent() {
     command().debug_assert();
 }
 
 #[test]
-fn every_subcommand_is_understood() {
+fn every_subcommand_parses() {
     for line in [
         "mpss demo",
         "mpss demo --once --break books --log info --ready-file r --data-dir d",
@@ -26,17 +26,17 @@ fn every_subcommand_is_understood() {
         "mpss sp-conformance --sandbox http://127.0.0.1:1 --only a,b --json j --html h --patience-s 5",
         "mpss simulate sp --listen 127.0.0.1:0",
         "mpss simulate sms",
-        "mpss outside ismp --seed 7",
-        "mpss outside recharge --seed 7 --listen 127.0.0.1:0",
-        "mpss outside upp --node http://127.0.0.1:1 --node http://127.0.0.1:2 --config node.toml",
-        "mpss outside bank --bank-listen 127.0.0.1:0 --config node.toml",
+        "mpss simulate ismp --seed 7",
+        "mpss simulate recharge --seed 7 --listen 127.0.0.1:0",
+        "mpss simulate upp --node http://127.0.0.1:1 --node http://127.0.0.1:2 --config node.toml",
+        "mpss simulate bank --bank-listen 127.0.0.1:0 --config node.toml",
     ] {
         assert!(parse(line).is_ok(), "{line}");
     }
 }
 
 #[test]
-fn what_can_not_be_used_is_exit_code_two_and_names_the_flag() {
+fn usage_error_exits_2_and_names_the_flag() {
     for (line, named) in [
         ("mpss", "Usage"),
         ("mpss serve", "--config"),
@@ -47,7 +47,7 @@ fn what_can_not_be_used_is_exit_code_two_and_names_the_flag() {
         ("mpss bench --seconds ten", "--seconds"),
         ("mpss status --url u --interval-ms 1", "--interval-ms"),
         ("mpss simulate sp --listen nowhere", "--listen"),
-        ("mpss outside upp --config node.toml", "--node"),
+        ("mpss simulate upp --config node.toml", "--node"),
         ("mpss sp-conformance", "--sandbox"),
         ("mpss sp-conformance --sandbox u --patience-s 0", "--patience-s"),
         ("mpss pay", "pay"),
@@ -59,7 +59,7 @@ fn what_can_not_be_used_is_exit_code_two_and_names_the_flag() {
 }
 
 #[test]
-fn help_tells_units_examples_and_exit_codes() {
+fn help_has_units_examples_and_exit_codes() {
     let mut command = command();
     assert!(command.render_long_help().to_string().contains("a check failed"));
     for name in ["demo", "serve", "bench", "status", "sandbox", "sp-conformance"] {
@@ -80,8 +80,7 @@ fn help_tells_units_examples_and_exit_codes() {
     }
 }
 
-/// What people and scripts were told stays told: a change of the command line changes this file
-/// too, and is seen in review.
+/// A change to the command line must also change `help.txt`, so that it is visible in review.
 #[test]
 fn help_matches_the_golden_file() {
     let mut text = String::new();

@@ -54,7 +54,9 @@ pub(super) async fn cards(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(), Fa
     let buyer = stage.session_of(&local).await?;
     let first = buyer.send(&doors, &by(&local)).await?;
     let again = buyer.send(&doors, &by(&local)).await?;
-    let (Some(first), Some(again)) = (stage.must(&who, "views the card", first), stage.must(&who, "views it again", again)) else {
+    let (Some(first), Some(again)) =
+        (stage.must(&who, "views the card", first), stage.must(&who, "views it again", again))
+    else {
         return Ok(());
     };
     let pin = first.body["cards"][0]["pin"].as_str().unwrap_or_default();

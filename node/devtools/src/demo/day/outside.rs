@@ -27,7 +27,12 @@ pub(super) async fn phone_bill(stage: &mut Stage<'_>, shelf: &Shelf) -> Result<(
     let opened = stage.caller.send(&doors, &request).await?;
     let Some(opened) = stage.must(&who, "opens a communication account", opened) else { return Ok(()) };
     stage.moved(local.msisdn, 0, 1);
-    stage.good(&who, "opens a communication account; the ISMP confirms that the line is in service", None, opened.elapsed);
+    stage.good(
+        &who,
+        "opens a communication account; the ISMP confirms that the line is in service",
+        None,
+        opened.elapsed,
+    );
 
     let before = outside(stage, &local, "ismp", "credit_fen").await?;
     stage.buys(&local, Purchase::of(&shelf.lottery, 3).from("communication")).await?;
@@ -137,8 +142,13 @@ async fn taken(
         }
         // A hold is captured only after the delivery.
         if begun.elapsed() > TAKEN_MAX {
-            let what =
-                format!("must have debited {} from {}, but has {} → {}", yuan(cost), person.name, yuan(before), yuan(now));
+            let what = format!(
+                "must have debited {} from {}, but has {} → {}",
+                yuan(cost),
+                person.name,
+                yuan(before),
+                yuan(now)
+            );
             stage.bad(who, what);
             return Ok(());
         }

@@ -200,7 +200,10 @@ impl Site {
         let answer = form.body(body.join("&")).send().await.map_err(told)?;
         let Some(next) = answer.headers().get(LOCATION).and_then(|next| next.to_str().ok()) else {
             let status = answer.status();
-            return Err(Unable { refused: status.is_client_error(), why: format!("the portal responds with {status}") });
+            return Err(Unable {
+                refused: status.is_client_error(),
+                why: format!("the portal responds with {status}"),
+            });
         };
         let mut response = StatusCode::SEE_OTHER.into_response();
         let next = HeaderValue::from_str(&format!("{portal}{next}")).map_err(|error| error.to_string())?;

@@ -1,4 +1,4 @@
-//! Every manner, as an SP sees it that checks as the platform itself does.
+//! Checks each webhook variant with the platform's own signature verification.
 
 use axum::http::HeaderMap;
 use mpss_domain::sps::keys::SpKeyAlgorithm;
@@ -32,8 +32,8 @@ fn checked(headers: &HeaderMap, body: &[u8]) -> Result<String, Fault> {
 }
 
 #[tokio::test]
-async fn true_words_are_believed_and_each_false_one_is_found_by_what_is_wrong_with_it() {
-    let teller = Teller::new(URL, [signer("signs", 1), signer("next", 2)], Seen::new()).expect("a teller");
+async fn each_variant_verifies_or_fails_as_specified() {
+    let teller = Teller::new(URL, [signer("signs", 1), signer("next", 2)], Seen::new()).expect("a relay");
     let url = Url::parse(URL).expect("an address");
     let body = Bytes::from_static(br#"{"notices":[{"kind":"deliver","order_id":"O1"}]}"#);
     for (manner, verdict) in [
@@ -52,20 +52,20 @@ async fn true_words_are_believed_and_each_false_one_is_found_by_what_is_wrong_wi
     ] {
         let (headers, sent) = teller.dressed(&url, &body, manner);
         assert_eq!(checked(&headers, &sent), verdict.map(str::to_owned), "{manner:?}");
-        assert_eq!(notices_in(&sent), [("deliver".to_owned(), "O1".to_owned())], "{manner:?} reads alike");
+        assert_eq!(notices_in(&sent), [("deliver".to_owned(), "O1".to_owned())], "{manner:?} has the same content");
     }
 }
 
 #[tokio::test]
-async fn two_true_words_have_two_signatures() {
-    let teller = Teller::new(URL, [signer("signs", 1), signer("next", 2)], Seen::new()).expect("a teller");
+async fn resent_webhook_has_new_signature() {
+    let teller = Teller::new(URL, [signer("signs", 1), signer("next", 2)], Seen::new()).expect("a relay");
     let url = Url::parse(URL).expect("an address");
     let signed = || teller.dressed(&url, &Bytes::from_static(b"{}"), Manner::Again).0["signature"].clone();
     assert_ne!(signed(), signed());
 }
 
 #[test]
-fn an_address_that_is_none_is_named() {
+fn invalid_url_error_names_the_flag() {
     for wrong in ["nowhere", "ftp://127.0.0.1/x", "http://"] {
         let made = Teller::new(wrong, [signer("signs", 1), signer("next", 2)], Seen::new());
         let failure = made.err().expect("refused");
